@@ -61,6 +61,7 @@
 	"--org the delegations of this organization, instead of your own\n" \
 	"--user the delegations of this user (site administrators)\n"
 
+#define LOWER_OPTION "--lower replace a higher role, which otherwise stays\n"
 #define NODES_WAIT "--wait return when rebalancing has finished\n"
 
 COMMAND("login URL [--ca FILE] [--scope SCOPE]… [--web] [--with-token]",
@@ -103,15 +104,15 @@ COMMAND("package show OWNER/NAME", "shows the details of a package", package_vie
 COMMAND("package visibility OWNER/NAME VISIBILITY [--dry-run]",
 	"sets a package's visibility to private, internal or public", package_visibility,
 	"$ package visibility acme/web public")
-COMMAND("package link OWNER/NAME REPOSITORY",
+COMMAND("package link OWNER/NAME REPOSITORY [--dry-run]",
 	"links a package to a source repository of the same owner", package_link,
 	"$ package link acme/web web")
-COMMAND("package unlink OWNER/NAME",
+COMMAND("package unlink OWNER/NAME [--dry-run]",
 	"removes the link between a package and its source repository", package_unlink,
 	"$ package unlink acme/web")
-COMMAND("package rename OWNER/NAME NEW",
-	"renames a package to OWNER/NEW (NEW may include `OWNER/`); pulls by the old name "
-	"keep working",
+COMMAND("package rename OWNER/NAME NEW [--dry-run]",
+	"renames a package to OWNER/NEW (NEW may include `OWNER/`), and keeps the old name "
+	"as an alias",
 	package_rename, "$ package rename acme/web shop/web")
 COMMAND("package transfer OWNER/NAME NEW-OWNER [--dry-run]",
 	"transfers a package to another user or organization", package_transfer,
@@ -262,14 +263,14 @@ COMMAND("access list OWNER/NAME",
 	"package",
 	access_list, "$ access list acme/web")
 COMMAND("access grant OWNER/NAME ROLE [--user USERNAME]… [--robot ROBOT]… [--team TEAM]… "
-	"[--actions REPOSITORY]…",
+	"[--actions REPOSITORY]… [--lower] [--dry-run]",
 	"grants the role read, write or admin to users, robots, teams, or the workflows of "
 	"repositories",
 	access_grant,
 	"--user a user who gets the role\n"
 	"--robot a robot that gets the role\n"
 	"--team a team of the package's organization\n"
-	"--actions a repository whose workflows get the role\n"
+	"--actions a repository whose workflows get the role\n" LOWER_OPTION
 	"$ access grant acme/web write --team frontend")
 COMMAND("access revoke OWNER/NAME [--user USERNAME]… [--robot ROBOT]… [--team TEAM]… "
 	"[--actions REPOSITORY]… [--dry-run]",
@@ -304,14 +305,15 @@ COMMAND("role list ORG",
 	"lists the roles of teams and robots on all packages of an "
 	"organization",
 	role_list, "$ role list acme")
-COMMAND("role grant ORG ROLE [--team TEAM] [--robot ROBOT] [--pattern PATTERN]",
+COMMAND("role grant ORG ROLE [--team TEAM] [--robot ROBOT] [--pattern PATTERN] "
+	"[--lower] [--dry-run]",
 	"grants the role read, write or admin on all present and future "
 	"packages, or on those that match a pattern such as 'web/*'; the "
 	"robot may belong to another organization",
 	role_grant,
 	"--team the team that gets the role\n"
 	"--robot the robot that gets the role\n"
-	"--pattern only packages whose name matches\n"
+	"--pattern only packages whose name matches\n" LOWER_OPTION
 	"$ role grant acme read --robot acme/deploy --pattern 'web/*'")
 COMMAND("role revoke ORG [--team TEAM] [--robot ROBOT] [--pattern PATTERN] [--dry-run]",
 	"revokes a role that `role grant` gave with the same options", role_revoke,
@@ -602,7 +604,7 @@ COMMAND("signer show OWNER NAME", "shows the details of a signer", signer_show,
 	"$ signer show acme release")
 COMMAND("signer set OWNER NAME [--key FILE] [--issuer URL] [--identity PATTERN] "
 	"[--trusted-root FILE] [--source PATTERN]… [--source-id ID]… [--source-owner-id ID]… "
-	"[--source-ref PATTERN]…",
+	"[--source-ref PATTERN]… [--dry-run]",
 	"creates or replaces a signer, with a cosign public key or a keyless identity",
 	signer_set,
 	"--key a cosign public key\n"
@@ -652,7 +654,8 @@ COMMAND("issuer show ID", "shows a provider with its rules", issuer_show, "$ iss
 COMMAND("issuer add URL --audience TEXT [--rules FILE] [--keys FILE]",
 	"registers an OpenID Connect provider", issuer_add,
 	ISSUER_OPTIONS "$ issuer add https://id.example.org --audience packhouse")
-COMMAND("issuer set ID [--audience TEXT] [--rules FILE] [--keys FILE] [--enabled STATE]",
+COMMAND("issuer set ID [--audience TEXT] [--rules FILE] [--keys FILE] [--enabled STATE] "
+	"[--dry-run]",
 	"changes the given settings of a provider", issuer_set,
 	ISSUER_OPTIONS "--enabled on or off\n"
 		       "$ issuer set 1 --rules rules.json")
@@ -822,7 +825,8 @@ COMMAND("sign-in show", "shows the site's sign-in policy", sign_in_show, "$ sign
 COMMAND("sign-in set [--passwords STATE] [--emergency USERNAME]… [--invitations STATE] "
 	"[--strong-passwords STATE] "
 	"[--two-factor WHO] "
-	"[--device-login STATE] [--max-sign-in-age DURATION] [--max-token-lifetime DURATION]",
+	"[--device-login STATE] [--max-sign-in-age DURATION] [--max-token-lifetime DURATION] "
+	"[--dry-run]",
 	"changes the given settings; STATE is on or off, --emergency replaces the list of "
 	"accounts, and `none` removes a limit or the list",
 	sign_in_set,
@@ -860,28 +864,30 @@ COMMAND("user add USERNAME [--email ADDRESS] [--name NAME] [--admin]",
 	"$ user add ada --email ada@example.org")
 COMMAND("user password USERNAME", "prints a new one-time link for setting a user's password",
 	user_password, "$ user password ada")
-COMMAND("user reset-two-factor USERNAME",
+COMMAND("user reset-two-factor USERNAME [--dry-run]",
 	"removes a user's authenticator and recovery codes (2FA), and ends the user's sessions",
 	user_reset_two_factor, "$ user reset-two-factor ada")
 COMMAND("user logout USERNAME", "ends all browser sessions of a user; tokens stay valid",
 	user_logout, "$ user logout ada")
-COMMAND("user rename USERNAME NEW", "changes a username; the old name redirects to the new one",
-	user_rename, "$ user rename ada ada-l")
-COMMAND("user release USERNAME",
+COMMAND("user rename USERNAME NEW [--dry-run]",
+	"changes a username; the old name redirects to the new one", user_rename,
+	"$ user rename ada ada-l")
+COMMAND("user release USERNAME [--dry-run]",
 	"frees a former username, or that of a suspended or blocked user, for a new account",
 	user_release, "$ user release bob")
-COMMAND("user suspend USERNAME [--reason TEXT]",
+COMMAND("user suspend USERNAME [--reason TEXT] [--dry-run]",
 	"suspends a user, so that the registry rejects all of the user's requests",
 	user_suspend,
 	"--reason why the user is suspended\n"
 	"$ user suspend bob --reason 'left the company'")
-COMMAND("user resume USERNAME", "lifts a user's suspension", user_resume, "$ user resume bob")
-COMMAND("user promote USERNAME [--auditor]", "grants a user the site administrator role",
-	user_promote,
+COMMAND("user resume USERNAME [--dry-run]", "lifts a user's suspension", user_resume,
+	"$ user resume bob")
+COMMAND("user promote USERNAME [--auditor] [--dry-run]",
+	"grants a user the site administrator role", user_promote,
 	"--auditor grant the read-only auditor role instead\n"
 	"$ user promote ada")
-COMMAND("user demote USERNAME [--auditor]", "removes the site administrator role from a user",
-	user_demote,
+COMMAND("user demote USERNAME [--auditor] [--dry-run]",
+	"removes the site administrator role from a user", user_demote,
 	"--auditor remove the auditor role instead\n"
 	"$ user demote ada")
 COMMAND("user delete USERNAME [--force] [--dry-run]", "deletes a user and the user's packages",
@@ -898,7 +904,7 @@ COMMAND("org show ORG", "shows an organization's profile, and its settings to me
 	org_show, "$ org show acme")
 COMMAND("org set ORG [--name NAME] [--description TEXT] [--email ADDRESS] [--base-role ROLE] "
 	"[--members-create STATE] [--allow-visibility WORD]… [--visibility WORD] "
-	"[--inherit STATE] [--require-sso STATE]",
+	"[--inherit STATE] [--require-sso STATE] [--dry-run]",
 	"changes the given settings; STATE is on or off", org_set,
 	"--name the display name\n"
 	"--description the text on the organization's page\n"
@@ -912,12 +918,12 @@ COMMAND("org set ORG [--name NAME] [--description TEXT] [--email ADDRESS] [--bas
 	"$ org set acme --description 'Our images' --members-create off")
 COMMAND("org members ORG", "lists the members of an organization and their roles", org_members,
 	"$ org members acme")
-COMMAND("org join ORG USERNAME [--owner] [--member]",
+COMMAND("org join ORG USERNAME [--owner] [--member] [--dry-run]",
 	"adds a user to an organization as a member, or as an owner with --owner", org_join,
 	"--owner make the user an owner\n"
 	"--member demote an owner to member\n"
 	"$ org join acme bob")
-COMMAND("org leave ORG USERNAME",
+COMMAND("org leave ORG USERNAME [--dry-run]",
 	"removes a user from an organization, with all access that the membership granted",
 	org_leave, "$ org leave acme bob")
 COMMAND("org invite ORG [--owner] [--team TEAM]… [--email ADDRESS] [--expires-in DURATION]",
@@ -931,8 +937,10 @@ COMMAND("org invite ORG [--owner] [--team TEAM]… [--email ADDRESS] [--expires-
 	"$ org invite acme --team frontend")
 COMMAND("org invitations ORG", "lists the pending invitations of an organization",
 	org_invitations, "$ org invitations acme")
-COMMAND("org uninvite ORG ID", "revokes an invitation", org_uninvite, "$ org uninvite acme 4")
-COMMAND("org limits ORG [--max-sign-in-age DURATION] [--max-token-lifetime DURATION]",
+COMMAND("org uninvite ORG ID [--dry-run]", "revokes an invitation", org_uninvite,
+	"$ org uninvite acme 4")
+COMMAND("org limits ORG [--max-sign-in-age DURATION] [--max-token-lifetime DURATION] "
+	"[--dry-run]",
 	"shows or changes an organization's time limits; `none` removes a limit", org_limits,
 	LIMIT_OPTIONS "$ org limits acme --max-token-lifetime 90d")
 COMMAND("org delete ORG [--force] [--dry-run]", "deletes an organization and its packages",
@@ -952,12 +960,12 @@ COMMAND("team show ORG/TEAM", "shows a team's name, visibility and size", team_s
 	"$ team show acme/frontend")
 COMMAND("team members ORG/TEAM", "lists the members of a team and their roles", team_members,
 	"$ team members acme/frontend")
-COMMAND("team join ORG/TEAM USERNAME [--maintainer] [--member]",
+COMMAND("team join ORG/TEAM USERNAME [--maintainer] [--member] [--dry-run]",
 	"adds a user to a team and to its organization", team_join,
 	"--maintainer let the user manage the team's members\n"
 	"--member demote a maintainer to member\n"
 	"$ team join acme/frontend bob")
-COMMAND("team leave ORG/TEAM USERNAME", "removes a user from a team", team_leave,
+COMMAND("team leave ORG/TEAM USERNAME [--dry-run]", "removes a user from a team", team_leave,
 	"$ team leave acme/frontend bob")
 COMMAND("team delete ORG/TEAM [--dry-run]", "deletes a team", team_remove,
 	"$ team delete acme/frontend")
@@ -970,7 +978,7 @@ COMMAND("group list [ORG|ORG/TEAM] [--site-admin] [--auditor]",
 	"--auditor list the groups of auditors\n"
 	"$ group list acme")
 COMMAND("group map GROUP [ORG|ORG/TEAM] [--role ROLE] [--site-admin] [--auditor] "
-	"[--issuer URL]",
+	"[--issuer URL] [--dry-run]",
 	"grants the users in a group a role in ORG (member or owner) or ORG/TEAM (member or "
 	"maintainer), or makes them site administrators",
 	group_map,
@@ -993,8 +1001,9 @@ COMMAND("group dormant ORG",
 	"lists the direct roles of users whose membership a mapping has ended, which return "
 	"with the membership",
 	group_dormant, "$ group dormant acme")
-COMMAND("group forget ORG ID", "deletes a dormant grant, so that it does not return",
-	group_forget, "$ group forget acme 1")
+COMMAND("group forget ORG ID [--dry-run]",
+	"deletes a dormant grant, so that it does not return", group_forget,
+	"$ group forget acme 1")
 
 COMMAND("token list [USERNAME]",
 	"lists a user's tokens, without secrets; without USERNAME, lists your own (site "
@@ -1035,14 +1044,14 @@ COMMAND("repo show OWNER/NAME",
 	"shows a source repository with its teams and direct collaborators", repo_show,
 	"$ repo show acme/web")
 COMMAND("repo add OWNER/NAME [--source URL] [--visibility WORD] [--team TEAM=ROLE]… "
-	"[--user USERNAME=ROLE]…",
+	"[--user USERNAME=ROLE]… [--lower] [--dry-run]",
 	"creates or updates a source repository; pushing an image whose source label matches "
 	"--source links the package to this repository",
 	repo_add,
 	"--source the URL in the label org.opencontainers.image.source\n"
 	"--visibility private, internal or public\n"
 	"--team give a team the role read, triage, write, maintain or admin\n"
-	"--user give a user such a role\n"
+	"--user give a user such a role\n" LOWER_OPTION
 	"$ repo add acme/web --source https://git.example.org/acme/web --team frontend=write")
 COMMAND("repo accept OWNER/NAME ID --issuer URL [--owner] [--name NAME] [--dry-run]",
 	"accepts CI jobs of the repository that has this ID at the forge, in place of the one "

@@ -10,6 +10,7 @@
 #include "deploy/client/output.h"
 #include "deploy/client/url.h"
 #include "proto/base/pem.h"
+#include "proto/base/prefix.h"
 #include "proto/base/uri_escape.h"
 #include "proto/http/timeouts.h"
 #include "proto/http/transfer.h"
@@ -202,8 +203,8 @@ static struct response send_once(const char *method, const char *path, const cha
 	reject_dot_segments(path);
 	if (rehearses && strncmp(path, "dry-run/", strlen("dry-run/")) != 0)
 		path = format("dry-run/%s", path);
-	invocation.may_have_changed |=
-		!equal(method, "GET") && !is_dry_run() && !equal(path, "dry-runs");
+	invocation.may_have_changed |= !equal(method, "GET") && !is_dry_run() &&
+				       !equal(path, "dry-runs") && !has_prefix(path, "effect/");
 	flush_output(); /* the process may be interrupted while it waits */
 	if (connection == NULL)
 		open_connection(c);
@@ -230,6 +231,23 @@ static struct response send_once(const char *method, const char *path, const cha
 		.accepted_scopes = response_header("X-Accepted-OAuth-Scopes"),
 		.deletion = response_header("X-Packhouse-Deletion"),
 		.location = response_header("Location")};
+}
+
+struct response http_try(const char *method, const char *path, const json_t *body,
+			 long timeout_ms)
+{
+	bool tolerated = tolerates_outages;
+	struct response r;
+
+	if (connection == NULL)
+		open_connection(credentials());
+	if (timeout_ms > 0)
+		curl_easy_setopt(connection, CURLOPT_TIMEOUT_MS, timeout_ms);
+	tolerates_outages = true;
+	r = send_once(method, path, body != NULL ? as_json(body) : NULL, NULL);
+	tolerates_outages = tolerated;
+	curl_easy_setopt(connection, CURLOPT_TIMEOUT, REQUEST_TIMEOUT_S);
+	return r;
 }
 
 /* Each form has its own connection, because `logout` visits registries with different CAs. */

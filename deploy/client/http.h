@@ -23,6 +23,9 @@ struct response {
 /* Fails only if there is no response. `headers` is an array of lines, or NULL. */
 struct response http_send(const char *method, const char *path, const char *body,
 			  const json_t *headers);
+/* One attempt, with the status 0 if there is no response. A timeout of 0 is the usual one. */
+struct response http_try(const char *method, const char *path, const json_t *body,
+			 long timeout_ms);
 /* Posts a form to an absolute path, without a token. With `may_fail`, the status is 0 if there
  * is no response. */
 struct response http_post_form(const char *path, const char *form, bool may_fail);

@@ -278,6 +278,7 @@ bool user_types_yes(const char *warning)
 	char answer[16] = "";
 
 	fflush(stdout);
+	clearerr(stdin); /* the command may have read a file from the terminal */
 	fprintf(stderr, "%s Type yes to continue: ", escaped(warning));
 	return fgets(answer, sizeof(answer), stdin) != NULL && equal(answer, "yes\n");
 }

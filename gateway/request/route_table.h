@@ -236,7 +236,7 @@
 
 #define ROUTES_GROUP_MAPPINGS(P, RIGHT) \
 	ROUTE(GET,    P "/group-mappings",                RIGHT,      api_group_mapping_list, READS_CONFIG | AUDITORS) \
-	ROUTE(POST,   P "/group-mappings",                RIGHT,           api_group_mapping_set, CHANGES_CONFIG) \
+	ROUTE(POST,   P "/group-mappings",                RIGHT,           api_group_mapping_set, CHANGES_CONFIG | HAS_DRY_RUN) \
 	ROUTE(DELETE, P "/group-mappings/{id}",           RIGHT, api_group_mapping_delete, CHANGES_CONFIG | HAS_DRY_RUN | REVOKES)
 
 #define ROUTES_DELEGATIONS(P, RIGHT) \
@@ -450,7 +450,7 @@ ROUTE(PUT,    "/api/v3/orgs/{org}/memberships/{username}", ORG_ADMIN, api_member
 ROUTE(DELETE, "/api/v3/orgs/{org}/memberships/{username}", ORG_ADMIN, api_membership_delete, CHANGES_CONFIG | REVOKES | HAS_EFFECT)
 ROUTE(GET,    "/api/v3/orgs/{org}/invitations",     ORG_ADMIN,       api_org_invitation_list, AUDITORS)
 ROUTE(POST,   "/api/v3/orgs/{org}/invitations",     ORG_ADMIN,       api_org_invitation_create)
-ROUTE(DELETE, "/api/v3/orgs/{org}/invitations/{invitation_id}", ORG_ADMIN, api_org_invitation_delete, REVOKES)
+ROUTE(DELETE, "/api/v3/orgs/{org}/invitations/{invitation_id}", ORG_ADMIN, api_org_invitation_delete, REVOKES | HAS_DRY_RUN)
 ROUTE(POST,   "/api/v3/invitation/check",           EXCHANGE,        api_invitation_check)
 ROUTE(POST,   "/api/v3/invitation/sign-up",         EXCHANGE,        api_invitation_sign_up)
 ROUTE(POST,   "/api/v3/invitation/accept",          CALLER,          api_invitation_accept)
@@ -472,10 +472,10 @@ ROUTE(DELETE, "/api/v3/orgs/{org}/robots/{robot}/tokens/{id}", ORG_ADMIN, api_ro
 ROUTE(POST,   "/api/v3/orgs/{org}/robots/{robot}/imported-secrets", SITE_ADMIN, api_robot_secret_import)
 
 ROUTE(GET,    "/api/v3/user/repos",                 CALLER,          api_own_repo_list)
-ROUTE(POST,   "/api/v3/user/repos",                 OWN_REPO,        api_user_repo_create)
+ROUTE(POST,   "/api/v3/user/repos",                 OWN_REPO,        api_user_repo_create, HAS_DRY_RUN)
 ROUTE(GET,    "/api/v3/users/{username}/repos",     CALLER,          api_user_repo_list, AUDITORS)
 ROUTE(GET,    "/api/v3/orgs/{org}/repos",           CALLER,          api_org_repo_list, READS_CONFIG | AUDITORS)
-ROUTE(POST,   "/api/v3/orgs/{org}/repos",           ORG_REPO,        api_org_repo_create, CHANGES_CONFIG)
+ROUTE(POST,   "/api/v3/orgs/{org}/repos",           ORG_REPO,        api_org_repo_create, CHANGES_CONFIG | HAS_DRY_RUN)
 ROUTE(GET,    "/api/v3/repos/{owner}/{repo}",       REPO_LOOKUP,     api_repo_get, READS_CONFIG | AUDITORS)
 ROUTE(PATCH,  "/api/v3/repos/{owner}/{repo}",       REPO_ADMIN,      api_repo_update, CHANGES_CONFIG | HAS_EFFECT)
 ROUTE(DELETE, "/api/v3/repos/{owner}/{repo}",       REPO_ADMIN,      api_repo_delete, CHANGES_CONFIG | HAS_DRY_RUN | HAS_EFFECT)
@@ -609,7 +609,7 @@ ROUTE(POST,   "/api/v3/scanner/jobs/{job_id}/finish", SCANNER,         api_scan_
 ROUTES_GROUP_MAPPINGS("/api/v3/orgs/{org}", ORG_ADMIN)
 ROUTES_GROUP_MAPPINGS("/api/v3/admin", SITE_ADMIN)
 ROUTE(GET,    "/api/v3/orgs/{org}/dormant-grants",  ORG_ADMIN,       api_dormant_grant_list, AUDITORS)
-ROUTE(DELETE, "/api/v3/orgs/{org}/dormant-grants/{id}", ORG_ADMIN,   api_dormant_grant_delete)
+ROUTE(DELETE, "/api/v3/orgs/{org}/dormant-grants/{id}", ORG_ADMIN,   api_dormant_grant_delete, HAS_DRY_RUN)
 ROUTES_DELEGATIONS("/api/v3/orgs/{org}", ORG_PACKAGES)
 ROUTES_DELEGATIONS("/api/v3/users/{username}", SITE_ADMIN)
 ROUTES_DELEGATIONS("/api/v3/user", OWN_SETTINGS)
@@ -647,7 +647,7 @@ ROUTE(POST,   "/api/v3/session/device-login",       CALLER,          api_device_
 ROUTE(GET,    "/api/v3/session/identity-request",   SESSION,         api_identity_request_get)
 ROUTE(POST,   "/api/v3/session/identity-request",   CALLER,          api_identity_request_confirm)
 ROUTE(GET,    "/api/v3/admin/sign-in-policy",       SITE_ADMIN,      api_sign_in_policy_get, READS_CONFIG | AUDITORS)
-ROUTE(PATCH,  "/api/v3/admin/sign-in-policy",       SITE_ADMIN,      api_sign_in_policy_patch, CHANGES_CONFIG)
+ROUTE(PATCH,  "/api/v3/admin/sign-in-policy",       SITE_ADMIN,      api_sign_in_policy_patch, CHANGES_CONFIG | HAS_DRY_RUN)
 ROUTE(PUT,    "/api/v3/password",                   EXCHANGE,        api_password_put)
 ROUTE(POST,   "/api/v3/password/check",             EXCHANGE,        api_password_check)
 ROUTE(GET,    "/api/v3/user/sessions",              CALLER,          api_user_session_list)
@@ -659,7 +659,7 @@ ROUTE(GET,    "/api/v3/user/two-factor",            CALLER,          api_two_fac
 ROUTE(PUT,    "/api/v3/user/two-factor",            CALLER,          api_two_factor_put)
 ROUTE(DELETE, "/api/v3/user/two-factor",            CALLER,          api_two_factor_delete)
 ROUTE(POST,   "/api/v3/user/two-factor/recovery-codes", CALLER,      api_two_factor_codes_create)
-ROUTE(DELETE, "/api/v3/admin/users/{username}/two-factor", SITE_ADMIN, api_admin_two_factor_delete)
+ROUTE(DELETE, "/api/v3/admin/users/{username}/two-factor", SITE_ADMIN, api_admin_two_factor_delete, HAS_DRY_RUN)
 ROUTE(POST,   "/api/v3/admin/users/{username}/password-setup", SITE_ADMIN, api_admin_password_setup)
 ROUTE(DELETE, "/api/v3/admin/users/{username}/sessions", ADMIN_SIGN_OUT, api_admin_sessions_delete, REVOKES)
 
@@ -699,7 +699,7 @@ ROUTE(POST,   "/api/v3/admin/users/{username}/identities", SITE_ADMIN, api_ident
 ROUTE(DELETE, "/api/v3/admin/users/{username}/identities/{id}", SITE_ADMIN, api_identity_delete)
 
 ROUTE(GET,    "/api/v3/admin/accounts",             SITE_ADMIN,      api_admin_account_list, AUDITORS)
-ROUTE(DELETE, "/api/v3/admin/usernames/{login}",    SITE_ADMIN,      api_username_release)
+ROUTE(DELETE, "/api/v3/admin/usernames/{login}",    SITE_ADMIN,      api_username_release, HAS_DRY_RUN)
 ROUTE(GET,    "/api/v3/admin/users",                SITE_ADMIN,      api_admin_user_list, READS_CONFIG | AUDITORS)
 ROUTE(POST,   "/api/v3/admin/users",                SITE_ADMIN,      api_admin_user_create, CHANGES_CONFIG)
 ROUTE(PATCH,  "/api/v3/admin/users/{username}",     SITE_ADMIN,      api_admin_user_rename, CHANGES_CONFIG | HAS_EFFECT)

@@ -61,7 +61,7 @@ def test_journey_from_another_account(cluster, packhouse):
             "access", "review", target, "--user", "cli-bob"), flags=re.M)
     assert re.search(r"^actions +cli-acme/ci +read$", access, flags=re.M)
 
-    assert "anyone will be able to pull it. Confirm with --yes" in packhouse.error(
+    assert "will be public. Confirm with --yes" in packhouse.error(
         "package", "visibility", package, "public")
     packhouse("package", "visibility", package, "public", "--yes")
     assert re.search(r"^Visibility: +public$", packhouse("package", "view", package), flags=re.M)
@@ -121,7 +121,7 @@ def test_robots_roles_and_own_tokens(cluster, packhouse, owner):
         output = packhouse("token", "revoke", parent["id"], option)
         assert re.search(rf"(?s)\n\nCreated with it, and {heading} \(1\).* personal +derived", output)
     assert "revoked with it (1)" in packhouse("token", "revoke", parent["id"])
-    assert packhouse.on_terminal("token", "revoke", str(own["id"]), prompt="revoked", reply="no")[0] == 0
+    assert packhouse.on_terminal("token", "revoke", str(own["id"]), prompt="Type yes", reply="yes")[0] == 0
     assert "laptop" not in packhouse("token", "list")
     assert packhouse.json("delegation", "list") == []
 
@@ -164,9 +164,9 @@ def test_an_error_lists_the_changes_before_it(cluster, packhouse, owner):
     packhouse("org", "join", owner.org, member.login)
     push(member, name, "1")
     # Only an owner can give a role to another organization's robot.
-    assert packhouse.error("access", "grant", name, "read", "--user", owner.login, "--user", f"{other}+ci",
-                           PACKHOUSE_URL=cluster.url(), PACKHOUSE_TOKEN=member.token).endswith(
-        f"\nApplied before the error: granted read on {name} to user {owner.login}\n")
+    assert "only an owner" in packhouse.error("access", "grant", name, "read", "--user", owner.login, "--user",
+                                              f"{other}+ci", PACKHOUSE_URL=cluster.url(), PACKHOUSE_TOKEN=member.token)
+    assert owner.login not in packhouse("access", "list", name).split()
     assert packhouse.error("repo", "add", name, "--user", f"{other}+ci=read").endswith(
         f"\nApplied before the error: created the repository {name}\n")
 
@@ -208,14 +208,15 @@ def test_inheriting_access_asks_before_it_deletes_roles(cluster, packhouse, owne
     packhouse("access", "grant", package, "read", "--team", "core")
     before = packhouse.json("access", "list", package)
 
-    assert re.search(r"^team +core +read$", packhouse("access", "inherit", package, "on", "--dry-run"), flags=re.M)
+    assert {"type": "team", "name": "core", "role": "read"} in packhouse.json(
+        "access", "inherit", package, "on", "--dry-run")
     assert "will be permanently deleted" in packhouse.error("access", "inherit", package, "on")
     assert packhouse.json("access", "list", package) == before
 
     packhouse("repo", "add", f"{owner.org}/other")
     status, screen = packhouse.on_terminal("access", "inherit", package, "on", prompt="Type yes", reply="yes",
                                            meanwhile=lambda: packhouse("package", "link", package, "other"))
-    assert status == 1 and "has just changed the repository" in screen and "cannot undo this" in screen, screen
+    assert status == 1 and "has just changed" in screen, screen
     assert not packhouse.json("access", "list", package)["inherits"]
 
     assert f"the repository {owner.org}/other" in packhouse("access", "inherit", package, "on", "--yes")
@@ -289,8 +290,9 @@ def test_dry_runs_fail_like_real_runs(cluster, packhouse, owner, server):
 
 
 def test_dry_run_warns_if_the_registry_cannot_check_it(packhouse, server):
-    for path in "users/ada/packages/container/app/visibility", "user":
-        server.responses[f"/api/v3/dry-run/{path}"] = (404, {}, {})
+    visibility = "users/ada/packages/container/app/visibility"
+    for path in f"effect/{visibility}", f"dry-run/{visibility}", "dry-run/user":
+        server.responses[f"/api/v3/{path}"] = (404, {"message": "no such path"}, {})
     done = packhouse.attempt("package", "visibility", "ada/app", "public", "--dry-run", PACKHOUSE_URL=server.url,
                              PACKHOUSE_TOKEN="token")
     assert done.returncode == 0 and "the dry run cannot check" in done.stderr

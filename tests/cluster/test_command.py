@@ -34,7 +34,9 @@ def test_new_user_and_token_can_push(cluster, packhouse):
     source, = json.loads(packhouse("repo", "list", "cmd-acme", "--json"))
     assert source["source_url"] == "https://git.example/cmd/web"
     assert source["teams"] == [{"slug": "core", "permission": "maintain"}]
-    assert "core=maintain" in packhouse("repo", "list", "cmd-acme")
+    for options, role in ([], "maintain"), (["--lower", "--dry-run"], "maintain"), (["--lower"], "read"):
+        packhouse("repo", "add", "cmd-acme/web", "--team", "core=read", *options)
+        assert f"core={role}" in packhouse("repo", "list", "cmd-acme")
     token = json.loads(packhouse("token", "add", "cmd-bob", "--days", "2", "--json"))
     assert token["scopes"] == ["write:packages"] and token["expires_at"]
     bob = User(cluster, "cmd-bob", token["token"])

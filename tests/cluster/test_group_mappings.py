@@ -300,6 +300,8 @@ def test_client_commands(cluster, company, packhouse):
     company.sign_in(groups=["a b"])
     assert "known users in it: 1" in packhouse("group", "map", "a b", team, issuer)
     packhouse("group", "map", "a b", org, "--role=owner", issuer)
+    assert "already grants the role owner" in packhouse("group", "map", "a b", org, issuer)
+    assert "with a lower role" in packhouse("group", "map", "a b", org, "--role=member", issuer, "--dry-run")
     assert "owner (by group)" in packhouse("org", "members", org)
     assert [one["role"] for one in packhouse.json("group", "list", org)] == ["member", "admin"]
     assert "devs" in packhouse.error("group", "map", "a b", f"{team}s", issuer)

@@ -6,6 +6,7 @@ import os
 import pathlib
 import pty
 import queue
+import re
 import select
 import shutil
 import signal
@@ -112,7 +113,7 @@ class Interrupter(Mock):
 
     def answer(self, request):
         body = body_of(request)
-        if request.command != "GET" and b"dry_run" not in request.path.encode() + body:
+        if request.command != "GET" and not re.search(b"dry_run|/v3/effect/", request.path.encode() + body):
             self.allowed_changes -= 1
         if self.allowed_changes < 0:
             self.clients.get(timeout=300).terminate()

@@ -2,6 +2,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "deploy/client/effect.h"
 #include "deploy/client/handlers.h"
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
@@ -144,6 +145,7 @@ void access_review(void)
 struct holder {
 	size_t kind; /* an index of HOLDERS */
 	const char *name, *path, *description;
+	const char *role; /* the direct one that it has now, or NULL */
 };
 
 /* Looks up one --user, --robot, --team or --actions. Returns false for other options. */
@@ -175,11 +177,19 @@ static bool find_holder(const struct given_option *given, struct holder *h)
 	return true;
 }
 
-static bool is_grant_of(const json_t *grant, const void *holder)
+/* `lists` keeps the grants of each kind, so that they are read once. */
+static const char *direct_role(const char *path, const struct holder *h, json_t **lists)
 {
-	const struct holder *h = holder;
+	json_t *grant;
+	size_t i;
 
-	return strcasecmp(text_at(grant, HOLDERS[h->kind].name), h->name) == 0;
+	if (lists[h->kind] == NULL)
+		lists[h->kind] =
+			get_all(format("%s/access/%s", path, HOLDERS[h->kind].collection));
+	json_array_foreach(lists[h->kind], i, grant)
+		if (strcasecmp(text_at(grant, HOLDERS[h->kind].name), h->name) == 0)
+			return text_at(grant, "role");
+	return NULL;
 }
 
 /* Returns false if the caller cannot read the organization's memberships. */
@@ -204,8 +214,7 @@ static bool check_holder(const char *path, const json_t *package, const struct h
 		     operand(0), operand(0));
 	/* A dormant grant is not listed, but can be revoked. */
 	if (!grants)
-		return find_first(format("%s/access/%s", path, HOLDERS[h->kind].collection),
-				  is_grant_of, h) != NULL ||
+		return h->role != NULL ||
 		       http_send("DELETE", format("dry-run/%s/access/%s", path, h->path), NULL,
 				 NULL)
 				       .status == 204;
@@ -226,8 +235,9 @@ static const char *describe_change(const char *role, const char *holders)
 /* Grants `role`, or revokes the roles if it is NULL. */
 static void change_roles(const char *role)
 {
-	struct holder *holders = arena_alloc(
-		invocation.arena, (invocation.args.option_count + 1) * sizeof(*holders));
+	struct change *changes = arena_alloc(
+		invocation.arena, (invocation.args.option_count + 1) * sizeof(*changes));
+	json_t *lists[HOLDER_KINDS] = {};
 	const char *path, *names = NULL;
 	const json_t *package;
 	size_t count = 0;
@@ -238,32 +248,44 @@ static void change_roles(const char *role)
 	path = package_path(operand(0));
 	package = get(path);
 	for (size_t i = 0; i < invocation.args.option_count; i++) {
-		struct holder *h = &holders[count];
+		struct holder h;
 
-		if (!find_holder(&invocation.args.options[i], h))
+		if (!find_holder(&invocation.args.options[i], &h))
 			continue;
-		if (!check_holder(path, package, h, role != NULL)) {
+		h.role = direct_role(path, &h, lists);
+		if (!check_holder(path, package, &h, role != NULL)) {
 			notice("packhouse: skipping %s, which has no direct role on %s",
-			       h->description, operand(0));
+			       h.description, operand(0));
 			continue;
 		}
-		names = count++ > 0 ? format("%s, %s", names, h->description) : h->description;
+		if (already_has_role(h.description, operand(0), h.role, role))
+			continue;
+		names = count > 0 ? format("%s, %s", names, h.description) : h.description;
+		changes[count++] = (struct change){
+			role != NULL ? "PUT" : "DELETE", format("%s/access/%s", path, h.path),
+			role != NULL ? pack("{ss}", "role", role) : NULL, h.description};
 	}
-	if (count == 0)
+	if (count == 0 && role == NULL)
 		fail("there is no role to revoke; `packhouse access check %s USERNAME` shows "
 		     "where a user's access comes from",
 		     operand(0));
-	for (const struct holder *h = holders; h < holders + count; h++)
-		rehearse("DELETE", format("%s/access/%s", path, h->path), NULL);
+	if (count == 0) {
+		show_result(NULL, "nothing was changed");
+		return;
+	}
 	if (role == NULL)
-		confirm(NULL, "The access of %s to %s will be revoked.", names, operand(0));
-	for (const struct holder *h = holders; h < holders + count; h++) {
-		request(role != NULL ? "PUT" : "DELETE", format("%s/access/%s", path, h->path),
-			role != NULL ? pack("{ss}", "role", role) : NULL);
-		if (role != NULL)
-			record_change(describe_change(role, h->description));
-		else
-			report_deletion(describe_change(role, h->description));
+		confirm_effect(
+			changes, count, ASK_ALWAYS, NULL,
+			format("The access of %s to %s will be revoked.", names, operand(0)));
+	else
+		confirm_effect(
+			changes, count,
+			option("--lower") != NULL ? ASK_ON_TERMINAL : ASK_IF_LOSS, NULL,
+			format("The role of %s on %s will be %s.", names, operand(0), role));
+	for (const struct change *c = changes; c < changes + count; c++) {
+		request(c->method, c->path, c->body);
+		(role != NULL ? record_change
+			      : report_deletion)(describe_change(role, c->label));
 	}
 	if (role != NULL || option("--json") != NULL)
 		show_result(NULL, "%s", describe_change(role, names));
@@ -279,35 +301,28 @@ void access_revoke(void)
 	change_roles(NULL);
 }
 
-/* Lists the roles of users and teams, which inheriting deletes. */
-static void confirm_inheriting(const char *path, const json_t *package)
+/* An effect omits a deleted role if the repository grants the same one. */
+static void confirm_inheriting(const char *path, const json_t *package, const struct change *c)
 {
 	const char *repository = text_at(package, "repository.full_name");
 	json_t *roles = pack("[]");
 
-	read_roles(format("%s/access", path), USER, roles);
-	read_roles(format("%s/access", path), TEAM, roles);
-	if (option("--json") == NULL && json_array_size(roles) > 0)
-		print_roles(roles);
-	confirm(roles,
-		"%s will inherit access from the repository %s. The package's own %s "
-		"will be permanently deleted. Unless you are an admin of "
-		"that repository or an owner of the namespace, you will lose the "
-		"admin role and cannot undo this.",
-		operand(0), repository, counted(json_array_size(roles), "role"));
-	if (option("--yes") == NULL &&
-	    !equal(repository, string_at(get(path), "repository.full_name"))) {
-		set_hint("Check the current state, and run the command again.");
-		fail("another client has just changed the repository link of %s; "
-		     "nothing was changed",
-		     operand(0));
+	if (is_dry_run() && option("--json") != NULL) {
+		read_roles(format("%s/access", path), USER, roles);
+		read_roles(format("%s/access", path), TEAM, roles);
 	}
+	confirm_effect(
+		c, 1, ASK_ALWAYS, roles,
+		format("%s will inherit access from the repository %s, and its own roles "
+		       "will be permanently deleted.",
+		       operand(0), repository));
 }
 
 void access_inherit(void)
 {
 	const json_t *package;
 	const char *path;
+	struct change c;
 	bool inherit, inherited;
 
 	if (setting_bool_parse(operand(1), &inherit) < 0)
@@ -322,20 +337,17 @@ void access_inherit(void)
 	if (inherit && string_at(package, "repository.full_name") == NULL)
 		fail("%s is not linked to a repository; run `packhouse package link` first",
 		     operand(0));
-	rehearse("PUT", format("%s/access/inherit", path), pack("{sb}", "inherit", inherit));
-	if (inherit == inherited) {
-		if (is_dry_run())
-			confirm(NULL, "Inherited access is already %s.", operand(1));
-	} else if (inherit) {
-		confirm_inheriting(path, package);
-	} else {
-		confirm(NULL,
-			"%s will stop inheriting access, and only you and the owners of the "
-			"namespace will have a role on it.",
-			operand(0));
-	}
-	package = request("PUT", format("%s/access/inherit", path),
-			  pack("{sb}", "inherit", inherit));
+	c = (struct change){"PUT", format("%s/access/inherit", path),
+			    pack("{sb}", "inherit", inherit), NULL};
+	if (inherit == inherited)
+		confirm_effect(&c, 1, ASK_IF_LOSS, NULL,
+			       format("Inherited access is already %s.", operand(1)));
+	else if (inherit)
+		confirm_inheriting(path, package, &c);
+	else
+		confirm_effect(&c, 1, ASK_ALWAYS, NULL,
+			       format("%s will stop inheriting access.", operand(0)));
+	package = request(c.method, c.path, c.body);
 	show_result(package, "%s %s%s", operand(0),
 		    inherit ? format("inherits access from the repository %s",
 				     text_at(package, "repository.full_name"))

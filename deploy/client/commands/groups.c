@@ -1,6 +1,7 @@
 /* `packhouse group`: maps groups of an identity provider to roles. */
 #include <string.h>
 
+#include "deploy/client/effect.h"
 #include "deploy/client/handlers.h"
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
@@ -64,31 +65,9 @@ static const char *chosen_issuer(void)
 	return string_at(json_array_get(issuers, 0), "issuer");
 }
 
-void group_map(void)
+/* The mapping of the operand's group to exactly this target, or NULL. `issuer` may be NULL. */
+static const json_t *find_mapping(struct full_name target, const char *issuer)
 {
-	struct full_name target = named_target(1);
-	const char *role = option("--role");
-	const json_t *mapping;
-
-	if (role != NULL && target.owner == NULL)
-		usage_error("--role cannot be combined with --site-admin or --auditor");
-	if (option("--auditor") != NULL)
-		role = "auditor";
-	label_field("issuer", "--issuer");
-	mapping = request("POST", mappings_path(target),
-			  pack("{ss ss ss* ss*}", "issuer", chosen_issuer(), "group",
-			       operand(0), "team", target.name, "role",
-			       equal(role, "owner") ? "admin" : role));
-	show_result(
-		mapping, "the group %s of %s grants the role %s in %s; known users in it: %s",
-		operand(0), text_at(mapping, "issuer"), as_member_role(member(mapping, "role")),
-		or_else(operand(1), "the site"), text_at(mapping, "users_count"));
-}
-
-void group_unmap(void)
-{
-	struct full_name target = named_target(1);
-	const char *path = mappings_path(target), *issuer = option("--issuer");
 	json_t *mappings = mappings_of(target), *one, *found = NULL;
 	size_t i;
 
@@ -102,17 +81,59 @@ void group_unmap(void)
 				"several issuers have this group; choose one with --issuer");
 		found = one;
 	}
+	return found;
+}
+
+void group_map(void)
+{
+	struct full_name target = named_target(1);
+	const char *role = option("--role"), *issuer;
+	const json_t *mapping;
+	bool exists, lowers;
+
+	if (role != NULL && target.owner == NULL)
+		usage_error("--role cannot be combined with --site-admin or --auditor");
+	if (option("--auditor") != NULL)
+		role = "auditor";
+	label_field("issuer", "--issuer");
+	issuer = chosen_issuer();
+	mapping = find_mapping(target, issuer);
+	lowers =
+		equal(role, "member") && has_word("admin maintainer", text_at(mapping, "role"));
+	/* The default role must not replace a higher one. */
+	exists = role == NULL && mapping != NULL;
+	if (!exists)
+		mapping = confirmed_request(
+			"POST", mappings_path(target),
+			pack("{ss ss ss* ss*}", "issuer", issuer, "group", operand(0), "team",
+			     target.name, "role", equal(role, "owner") ? "admin" : role),
+			(lowers ? ASK_ON_TERMINAL : ASK_IF_LOSS) | NO_EFFECT, NULL,
+			"The group %s will be mapped to %s%s.", operand(0),
+			or_else(operand(1), "the site"), lowers ? " with a lower role" : "");
+	show_result(mapping,
+		    "the group %s of %s %sgrants the role %s in %s; known users in it: %s",
+		    operand(0), text_at(mapping, "issuer"), exists ? "already " : "",
+		    as_member_role(member(mapping, "role")), or_else(operand(1), "the site"),
+		    text_at(mapping, "users_count"));
+}
+
+void group_unmap(void)
+{
+	struct full_name target = named_target(1);
+	const char *path = mappings_path(target);
+	const json_t *found = find_mapping(target, option("--issuer"));
+
 	if (found == NULL)
 		fail("the group %s is not mapped to %s; see `packhouse group list`", operand(0),
 		     or_else(operand(1), "this role"));
 	path = format("%s/%s", path, text_at(found, "id"));
-	rehearse("DELETE", path, NULL);
-	confirm(found,
-		"The users in the group %s (%s known) will lose the role %s that it grants.",
-		operand(0), text_at(found, "users_count"),
-		as_member_role(member(found, "role")));
-	show_result(request("DELETE", path, NULL), "deleted the mapping of the group %s",
-		    operand(0));
+	show_result(
+		confirmed_request(
+			"DELETE", path, NULL, ASK_ALWAYS | NO_EFFECT, found,
+			"The users in the group %s (%s known) will lose the role %s that it grants.",
+			operand(0), text_at(found, "users_count"),
+			as_member_role(member(found, "role"))),
+		"deleted the mapping of the group %s", operand(0));
 }
 
 void group_dormant(void)
@@ -126,9 +147,11 @@ void group_dormant(void)
 
 void group_forget(void)
 {
-	request("DELETE",
-		format("%s/dormant-grants/%s", org_path(operand(0)), encoded(operand(1))),
-		NULL);
+	confirmed_request(
+		"DELETE",
+		format("%s/dormant-grants/%s", org_path(operand(0)), encoded(operand(1))), NULL,
+		ASK_ON_TERMINAL | NO_EFFECT, NULL, "The dormant grant %s will be deleted.",
+		operand(1));
 	show_result(NULL, "deleted the dormant grant %s", operand(1));
 }
 

@@ -1,4 +1,5 @@
 /* `packhouse issuer`: the OpenID Connect providers of users, CI jobs and pods. */
+#include "deploy/client/effect.h"
 #include "deploy/client/fields.h"
 #include "deploy/client/handlers.h"
 #include "deploy/client/http.h"
@@ -82,30 +83,31 @@ void issuer_add(void)
 	show_result(issuer, "added the issuer %s", text_at(issuer, "id"));
 }
 
-static void confirm_revocation(const char *action)
+/* `revocation` is "disabled" or "deleted", or NULL for any other change. */
+static json_t *change_issuer(const char *method, const json_t *body, const char *revocation)
 {
 	const json_t *issuer = get(issuer_path());
 
-	confirm(issuer,
-		"The issuer %s will be %s, which revokes the tokens and sessions "
-		"that were obtained through it.",
-		text_at(issuer, "issuer"), action);
+	return confirmed_request(
+		method, issuer_path(), body, revocation != NULL ? ASK_ALWAYS : ASK_IF_LOSS,
+		issuer, "The issuer %s will be %s%s.", text_at(issuer, "issuer"),
+		or_else(revocation, "changed"),
+		revocation != NULL
+			? ", which revokes the tokens and sessions that were obtained through it"
+			: "");
 }
 
 void issuer_set(void)
 {
 	json_t *body = with_rule_list(changed_fields(SETTINGS));
+	const char *revocation = json_is_false(member(body, "enabled")) ? "disabled" : NULL;
 
-	if (json_is_false(member(body, "enabled")))
-		confirm_revocation("disabled");
-	show_result(warn_of_hidden_rules(request("PATCH", issuer_path(), body)),
+	show_result(warn_of_hidden_rules(change_issuer("PATCH", body, revocation)),
 		    "updated the issuer %s", operand(0));
 }
 
 void issuer_remove(void)
 {
-	rehearse("DELETE", issuer_path(), NULL);
-	confirm_revocation("deleted");
-	show_result(request("DELETE", issuer_path(), NULL), "deleted the issuer %s",
+	show_result(change_issuer("DELETE", NULL, "deleted"), "deleted the issuer %s",
 		    operand(0));
 }

@@ -1,7 +1,6 @@
 /* `packhouse org` and `team`. */
-#include <unistd.h>
-
 #include "deploy/client/credentials.h"
+#include "deploy/client/effect.h"
 #include "deploy/client/fields.h"
 #include "deploy/client/handlers.h"
 #include "deploy/client/output.h"
@@ -59,8 +58,14 @@ void org_set(void)
 		{"--require-sso", "sso_required", FIELD_ON_OR_OFF},
 		{},
 	};
+	const json_t *changes = changed_fields(settings);
+	bool sso = json_is_true(member(changes, "sso_required"));
 
-	show_organization(request("PATCH", org_path(operand(0)), changed_fields(settings)));
+	show_organization(confirmed_request(
+		"PATCH", org_path(operand(0)), changes, sso ? ASK_ON_TERMINAL : ASK_IF_LOSS,
+		NULL, "The settings of %s will be changed.%s", operand(0),
+		sso ? " It will reject members' tokens that are not authorized for single sign-on."
+		    : ""));
 }
 
 static const char *role_with_source(const json_t *person)
@@ -81,19 +86,35 @@ static const char *member_path(const char *path, const char *collection)
 	return format("%s/%s/%s", path, collection, user_segment(operand(1)));
 }
 
-/* Adds a member, or gives one the `role` that `flag` asks for. Only --member demotes. */
-static json_t *set_membership(const char *group, const char *flag, const char *role)
+static const char *role_with_article(const char *role)
 {
-	const char *path = member_path(group, "memberships");
-	json_t *before;
+	return equal(role, "admin") ? "an owner" : format("a %s", role);
+}
+
+/* Adds a member, or gives one the role `high` that `flag` asks for. Only --member demotes. */
+static void join(const char *group, const char *flag, const char *high)
+{
+	const char *path = member_path(group, "memberships"), *held;
+	const char *role = option(flag) != NULL ? high : "member";
+	const json_t *membership;
+	struct response r;
 
 	if (option(flag) != NULL && option("--member") != NULL)
 		usage_error("give either %s or --member", flag);
-	if (option(flag) == NULL && option("--member") == NULL &&
-	    equal(string_at(before = try_get(path), "role"), role))
-		return before;
-	return request("PUT", path,
-		       pack("{ss}", "role", option(flag) != NULL ? role : "member"));
+	r = http_send("GET", path, NULL, NULL);
+	membership = r.status == 404 ? NULL : http_result(&r);
+	held = string_at(membership, "role");
+	/* An equal role is still sent, because it may come only from a group or a child team.
+	 */
+	if (equal(held, high) && option(flag) == NULL && option("--member") == NULL)
+		role = high;
+	else
+		membership = confirmed_request("PUT", path, pack("{ss}", "role", role),
+					       ASK_IF_LOSS, NULL, "This makes %s %s of %s.",
+					       operand(1), role_with_article(role), operand(0));
+	role = or_else(string_at(membership, "role"), role);
+	show_result(membership, "%s is %s%s of %s", operand(1),
+		    equal(held, role) ? "already " : "", role_with_article(role), operand(0));
 }
 
 void org_members(void)
@@ -103,19 +124,14 @@ void org_members(void)
 
 void org_join(void)
 {
-	json_t *membership = set_membership(org_path(operand(0)), "--owner", "admin");
-
-	show_result(membership, "%s is %s of %s", operand(1),
-		    equal(string_at(membership, "role"), "admin") ? "an owner" : "a member",
-		    operand(0));
+	join(org_path(operand(0)), "--owner", "admin");
 }
 
 void org_leave(void)
 {
-	if (isatty(STDIN_FILENO)) /* scripts do not need --yes */
-		confirm(NULL, "This removes %s from %s, with all teams and roles there.",
-			operand(1), operand(0));
-	show_result(request("DELETE", member_path(org_path(operand(0)), "members"), NULL),
+	show_result(confirmed_request("DELETE", member_path(org_path(operand(0)), "members"),
+				      NULL, ASK_ON_TERMINAL, NULL, "This removes %s from %s.",
+				      operand(1), operand(0)),
 		    "removed %s from %s", operand(1), operand(0));
 }
 
@@ -158,21 +174,21 @@ void org_uninvite(void)
 	const char *path =
 		format("%s/invitations/%s", org_path(operand(0)), encoded(operand(1)));
 
-	show_result(request("DELETE", path, NULL), "revoked the invitation %s", operand(1));
+	show_result(confirmed_request("DELETE", path, NULL, ASK_ON_TERMINAL | NO_EFFECT, NULL,
+				      "The invitation %s will be revoked.", operand(1)),
+		    "revoked the invitation %s", operand(1));
 }
 
 void org_remove(void)
 {
 	const char *path = org_path(operand(0));
 
-	rehearse("DELETE", with_force(path), NULL);
-	confirm(get(path),
-		"The organization %s will be permanently deleted. Its packages will be "
-		"deleted too, but a site administrator can restore them to another owner "
-		"during the restore window. "
-		"If it has ever had public packages, its name can never be used again.",
-		operand(0));
-	show_result(request("DELETE", with_force(path), NULL), "deleted %s", operand(0));
+	show_result(
+		confirmed_request(
+			"DELETE", with_force(path), NULL, ASK_ALWAYS, subject_at(path),
+			"The organization %s will be permanently deleted. " DELETED_ACCOUNT_FACTS,
+			operand(0)),
+		"deleted %s", operand(0));
 }
 
 static const char *named_team(void)
@@ -223,13 +239,14 @@ void team_members(void)
 
 void team_join(void)
 {
-	show_result(set_membership(named_team(), "--maintainer", "maintainer"),
-		    "added %s to the team %s", operand(1), operand(0));
+	join(named_team(), "--maintainer", "maintainer");
 }
 
 void team_leave(void)
 {
-	show_result(request("DELETE", member_path(named_team(), "memberships"), NULL),
+	show_result(confirmed_request("DELETE", member_path(named_team(), "memberships"), NULL,
+				      ASK_IF_LOSS, NULL, "This removes %s from the team %s.",
+				      operand(1), operand(0)),
 		    "removed %s from the team %s", operand(1), operand(0));
 }
 
@@ -237,10 +254,7 @@ void team_remove(void)
 {
 	const char *path = named_team();
 
-	rehearse("DELETE", path, NULL);
-	confirm(get(path),
-		"The team %s will be deleted, and its members will lose the access that it "
-		"grants.",
-		operand(0));
-	show_result(request("DELETE", path, NULL), "deleted the team %s", operand(0));
+	show_result(confirmed_request("DELETE", path, NULL, ASK_ALWAYS, subject_at(path),
+				      "The team %s will be deleted.", operand(0)),
+		    "deleted the team %s", operand(0));
 }

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "deploy/client/commands/trust.h"
+#include "deploy/client/effect.h"
 #include "deploy/client/handlers.h"
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
@@ -155,11 +156,6 @@ void package_view(void)
 			COLUMN("Updated", "updated_at"), COLUMN("Web page", "html_url")));
 }
 
-static json_t *package_request(const char *method, const char *suffix, const json_t *body)
-{
-	return request(method, format("%s%s", package_path(operand(0)), suffix), body);
-}
-
 void package_visibility(void)
 {
 	const char *visibility = operand(1), *path;
@@ -168,12 +164,10 @@ void package_visibility(void)
 	if (!is_public && !equal(visibility, "private") && !equal(visibility, "internal"))
 		usage_error("%s: expected private, internal or public", visibility);
 	path = package_path(operand(0));
-	rehearse("PUT", format("%s/visibility", path), pack("{ss}", "visibility", visibility));
-	if (is_public || is_dry_run())
-		confirm(get(path), "The package %s will be %s.", operand(0),
-			is_public ? "public: anyone will be able to pull it" : visibility);
-	show_result(request("PUT", format("%s/visibility", path),
-			    pack("{ss}", "visibility", visibility)),
+	show_result(confirmed_request("PUT", format("%s/visibility", path),
+				      pack("{ss}", "visibility", visibility),
+				      is_public ? ASK_ALWAYS : ASK_IF_LOSS, subject_at(path),
+				      "The package %s will be %s.", operand(0), visibility),
 		    "%s is %s", operand(0), visibility);
 }
 
@@ -184,14 +178,20 @@ void package_link(void)
 	const char *repository = format("%s/%s", name.owner, name.name);
 
 	get(repository_path(name));
-	show_result(request("PUT", format("%s/repository", package),
-			    pack("{ss}", "repository", repository)),
+	show_result(confirmed_request("PUT", format("%s/repository", package),
+				      pack("{ss}", "repository", repository), ASK_IF_LOSS, NULL,
+				      "The package %s will be linked to the repository %s.",
+				      operand(0), repository),
 		    "linked %s to the repository %s", operand(0), repository);
 }
 
 void package_unlink(void)
 {
-	show_result(package_request("DELETE", "/repository", NULL), "unlinked %s", operand(0));
+	const char *path = format("%s/repository", package_path(operand(0)));
+
+	show_result(confirmed_request("DELETE", path, NULL, ASK_IF_LOSS, NULL,
+				      "The package %s will be unlinked.", operand(0)),
+		    "unlinked %s", operand(0));
 }
 
 void package_rename(void)
@@ -201,43 +201,39 @@ void package_rename(void)
 
 	if (strncasecmp(name, prefix, strlen(prefix)) == 0)
 		name += strlen(prefix);
-	package = package_request("POST", "/rename", pack("{ss}", "name", name));
+	package = confirmed_request("POST", format("%s/rename", package_path(operand(0))),
+				    pack("{ss}", "name", name), ASK_IF_LOSS, NULL,
+				    "The package %s will be renamed to %s%s.", operand(0),
+				    prefix, name);
 	show_result(package, "renamed %s to %s", operand(0), package_name(package));
 }
 
 void package_transfer(void)
 {
 	const char *path = package_path(operand(0));
-	const json_t *package = get(path);
-	const json_t *body = pack("{ss}", "new_owner", operand(1));
+	bool stays = strcasecmp(split_package(operand(0)).owner, operand(1)) == 0;
+	const json_t *package;
 
 	owner_path(operand(1)); /* fails if there is no such account */
-	rehearse("POST", format("%s/transfer", path), body);
-	if (strcasecmp(text_at(package, "owner.login"), operand(1)) == 0)
-		confirm(package, "The package %s already belongs to %s.", operand(0),
-			operand(1));
-	else
-		confirm(package,
-			"The package %s will be transferred to %s, and you may lose access "
-			"to it.",
-			operand(0), operand(1));
-	package = request("POST", format("%s/transfer", path), body);
+	package = confirmed_request(
+		"POST", format("%s/transfer", path), pack("{ss}", "new_owner", operand(1)),
+		ASK_ALWAYS, subject_at(path), "The package %s %s to %s.", operand(0),
+		stays ? "already belongs" : "will be transferred", operand(1));
 	show_result(package, "transferred %s to %s", operand(0), package_name(package));
 }
 
 void package_delete(void)
 {
 	const char *path = package_path(operand(0));
-	const json_t *package = get(path);
 
-	rehearse("DELETE", with_force(path), NULL);
-	confirm(package, "The package %s and its %s will be deleted.", package_name(package),
-		counted((size_t)json_integer_value(member(package, "version_count")),
-			"version"));
-	show_result(request("DELETE", with_force(path), NULL), "deleted %s", operand(0));
+	show_result(confirmed_request("DELETE", with_force(path), NULL, ASK_ALWAYS,
+				      subject_at(path), "The package %s will be deleted.",
+				      operand(0)),
+		    "deleted %s", operand(0));
 }
 
 void package_restore(void)
 {
-	show_result(package_request("POST", "/restore", NULL), "restored %s", operand(0));
+	show_result(request("POST", format("%s/restore", package_path(operand(0))), NULL),
+		    "restored %s", operand(0));
 }

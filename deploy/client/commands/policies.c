@@ -2,6 +2,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "deploy/client/effect.h"
 #include "deploy/client/handlers.h"
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
@@ -116,8 +117,10 @@ void policy_set(void)
 			usage_error("--mode must be audit or enforce");
 		json_object_set(policy, "mode", pack("s", option("--mode")));
 	}
+	confirm_effect(&(struct change){"PUT", path, policy, NULL}, 1,
+		       ASK_IF_LOSS | OWN_DRY_RUN, NULL,
+		       format("The pull policy of %s will be replaced.", operand(0)));
 	if (is_dry_run()) {
-		rehearse("PUT", path, policy);
 		preview_policy(path, policy);
 		return;
 	}
@@ -135,10 +138,12 @@ void policy_delete(void)
 
 	if (equal(string_at(policy, "mode"), "off"))
 		fail("%s has no pull policy", operand(0));
-	rehearse("DELETE", path, NULL);
-	confirm(policy, "The pull policy of %s will be deleted with its %s.", operand(0),
-		counted(json_array_size(member(policy, "exceptions")), "exception"));
-	show_result(request("DELETE", path, NULL), "deleted the pull policy of %s", operand(0));
+	show_result(confirmed_request("DELETE", path, NULL, ASK_ALWAYS, policy,
+				      "The pull policy of %s will be deleted with its %s.",
+				      operand(0),
+				      counted(json_array_size(member(policy, "exceptions")),
+					      "exception")),
+		    "deleted the pull policy of %s", operand(0));
 }
 
 static const char *signers_path(void)
@@ -241,11 +246,15 @@ static json_t *signer_from_options(void)
 
 void signer_set(void)
 {
-	const char *signer = as_json(signer_from_options());
-	struct response r = http_send("PUT", signer_path(), signer, NULL);
-	const json_t *stored = http_result(&r);
-	const json_t *sources = member(stored, "default_source.repositories");
+	const json_t *signer = signer_from_options(), *stored, *sources;
+	struct change c = {"PUT", signer_path(), signer, NULL};
+	struct response r;
 
+	confirm_effect(&c, 1, ASK_IF_LOSS, NULL,
+		       format("The signer %s of %s will be saved.", operand(1), operand(0)));
+	r = http_send(c.method, c.path, as_json(c.body), NULL);
+	stored = http_result(&r);
+	sources = member(stored, "default_source.repositories");
 	show_result(stored, "%s the signer %s of %s%s%s",
 		    r.status == 201 ? "created" : "replaced", operand(1), operand(0),
 		    json_array_size(sources) > 0 ? ", for jobs of " : "",
@@ -256,9 +265,8 @@ void signer_remove(void)
 {
 	const char *path = existing_signer_path();
 
-	rehearse("DELETE", path, NULL);
-	confirm(get(path), "Signatures of the signer %s will no longer be trusted.",
-		operand(1));
-	show_result(request("DELETE", path, NULL), "deleted the signer %s of %s", operand(1),
-		    operand(0));
+	show_result(confirmed_request("DELETE", path, NULL, ASK_ALWAYS, subject_at(path),
+				      "Signatures of the signer %s will no longer be trusted.",
+				      operand(1)),
+		    "deleted the signer %s of %s", operand(1), operand(0));
 }

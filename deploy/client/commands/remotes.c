@@ -5,6 +5,7 @@
 
 #include "deploy/client/commands/mirrors.h"
 #include "deploy/client/credentials.h"
+#include "deploy/client/effect.h"
 #include "deploy/client/fields.h"
 #include "deploy/client/handlers.h"
 #include "deploy/client/output.h"
@@ -456,9 +457,12 @@ void remote_remove(void)
 	if (!purge && json_is_true(member(remote, "has_packages")))
 		fail("the cache has packages; add --purge to delete them permanently");
 	path = with_force(with_query(path, "purge", purge ? "true" : NULL));
-	rehearse("DELETE", path, NULL);
-	confirm(remote, "The %s%s %s of %s for %s will be deleted%s.", text_at(remote, "mode"),
-		is_cache(remote) ? "" : " rule", operand(1), operand(0), text_at(remote, "url"),
-		purge ? ", and all of its packages will be permanently deleted" : "");
-	show_result(request("DELETE", path, NULL), "deleted the remote %s", operand(1));
+	show_result(
+		confirmed_request(
+			"DELETE", path, NULL, ASK_ALWAYS, remote,
+			"The %s%s %s of %s for %s will be deleted%s.", text_at(remote, "mode"),
+			is_cache(remote) ? "" : " rule", operand(1), operand(0),
+			text_at(remote, "url"),
+			purge ? ", and all of its packages will be permanently deleted" : ""),
+		"deleted the remote %s", operand(1));
 }

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "deploy/client/credentials.h"
+#include "deploy/client/effect.h"
 #include "deploy/client/handlers.h"
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
@@ -56,7 +57,8 @@ static json_t *export_repositories(const char *org)
 	return member(json_array_get(member(export, "organizations"), 0), "repositories");
 }
 
-static json_t *export_repository(struct full_name name)
+/* Returns NULL if there is none. */
+static json_t *find_exported(struct full_name name)
 {
 	json_t *all = export_repositories(name.owner), *repository;
 	size_t i;
@@ -64,7 +66,16 @@ static json_t *export_repository(struct full_name name)
 	json_array_foreach(all, i, repository)
 		if (strcasecmp(text_at(repository, "name"), name.name) == 0)
 			return repository;
-	fail("the repository %s/%s was not found", name.owner, name.name);
+	return NULL;
+}
+
+static json_t *export_repository(struct full_name name)
+{
+	json_t *repository = find_exported(name);
+
+	if (repository == NULL)
+		fail("the repository %s/%s was not found", name.owner, name.name);
+	return repository;
 }
 
 /* Adds a list of roles to a repository, if the caller may read it. */
@@ -80,19 +91,24 @@ static void add_roles(json_t *repository, const char *name, const char *query)
 				first.next_page != NULL ? get_all(path) : http_result(&first));
 }
 
+static const char *holder_of(const json_t *grant)
+{
+	return or_else(string_at(grant, "slug"), text_at(grant, "login"));
+}
+
+static const char *role_of(const json_t *grant)
+{
+	return or_else(string_at(grant, "direct_role"),
+		       or_else(string_at(grant, "role_name"), text_at(grant, "permission")));
+}
+
 static const char *as_roles(const json_t *roles)
 {
 	json_t *pairs = pack("[]"), *role;
 	size_t i;
 
 	json_array_foreach(roles, i, role)
-		json_array_append(pairs,
-				  pack("s++",
-				       or_else(string_at(role, "slug"), text_at(role, "login")),
-				       "=",
-				       or_else(string_at(role, "direct_role"),
-					       or_else(string_at(role, "role_name"),
-						       text_at(role, "permission")))));
+		json_array_append(pairs, pack("s++", holder_of(role), "=", role_of(role)));
 	return as_text(pairs);
 }
 
@@ -148,14 +164,54 @@ static json_t *roles_from_option(const char *name, const char *key)
 	return roles;
 }
 
+/* Is the role for `holder` superfluous, given a repository's teams or collaborators? */
+static bool is_already_in(const json_t *list, const char *holder, const char *role)
+{
+	json_t *one;
+	size_t i;
+
+	json_array_foreach(list, i, one)
+		if (strcasecmp(holder_of(one), holder) == 0)
+			return already_has_role(
+				holder, operand(0),
+				json_is_null(member(one, "direct_role")) ? NULL : role_of(one),
+				role);
+	return false;
+}
+
+static json_t *without_held(const json_t *roles, const json_t *held)
+{
+	json_t *rest = pack("[]"), *role;
+	size_t i;
+
+	json_array_foreach(roles, i, role)
+		if (!is_already_in(held, holder_of(role), role_of(role)))
+			json_array_append(rest, role);
+	return rest;
+}
+
+/* The registry reports effects only through the API, so this shows the plan of `sync`. */
 static void add_with_sync(struct full_name name, json_t *settings, json_t *teams, json_t *users)
 {
-	const char *output;
+	const json_t *old = find_exported(name);
+	bool asks = old != NULL && isatty(STDIN_FILENO) && option("--yes") == NULL &&
+		    (option("--lower") != NULL || option("--visibility") != NULL);
+	const char *document, *output;
 
-	json_object_update(settings, pack("{sO sO}", "teams", teams, "collaborators", users));
-	output = run_sync("--file", "/dev/stdin",
-			  as_json(pack("{si s[{ss s[O]}]}", "format", 1, "organizations",
-				       "login", name.owner, "repositories", settings)));
+	json_object_update(settings,
+			   pack("{sO sO}", "teams", without_held(teams, member(old, "teams")),
+				"collaborators",
+				without_held(users, member(old, "collaborators"))));
+	document = as_json(pack("{si s[{ss s[O]}]}", "format", 1, "organizations", "login",
+				name.owner, "repositories", settings));
+	if (asks || is_dry_run()) {
+		output = run_sync("--file=/dev/stdin", "--dry-run", document);
+		if (option("--json") == NULL)
+			print_text((struct slice){output, strlen(output)});
+		confirm(settings, "The repository %s will be %s.", operand(0),
+			old != NULL ? "updated" : "created");
+	}
+	output = run_sync("--file", "/dev/stdin", document);
 	if (option("--json") == NULL) {
 		print_text((struct slice){output, strlen(output)});
 		return;
@@ -163,17 +219,13 @@ static void add_with_sync(struct full_name name, json_t *settings, json_t *teams
 	print_json(export_repository(name));
 }
 
-/* Validates a role for `holder`, and adds the request that grants it to `grants`. */
-static void plan_grant(json_t *grants, const char *path, const char *holder, const json_t *role)
+/* Validates a role for `holder`, and returns the request that grants it. */
+static struct change plan_grant(const char *path, const char *holder, const json_t *role)
 {
-	const char *name = text_at(role, "permission");
-
-	if (strchr(name, ' ') != NULL || strstr(" read triage write maintain admin pull push ",
-						format(" %s ", name)) == NULL)
+	if (!has_word("read triage write maintain admin pull push", role_of(role)))
 		usage_error("%s: expected the role read, triage, write, maintain or admin",
-			    name);
-	json_array_append(grants,
-			  pack("{ss ss ss}", "path", path, "holder", holder, "role", name));
+			    role_of(role));
+	return (struct change){"PUT", path, pack("{ss}", "permission", role_of(role)), holder};
 }
 
 static void add_with_api(struct full_name name, json_t *settings, json_t *teams, json_t *users)
@@ -181,39 +233,55 @@ static void add_with_api(struct full_name name, json_t *settings, json_t *teams,
 	const char *owner = is_caller(name.owner) ? "user" : org_path(name.owner);
 	const char *path = format("repos/%s/%s", encoded(name.owner), encoded(name.name));
 	bool exists = http_send("GET", path, NULL, NULL).status != 404;
-	const char *result =
-		format("%s the repository %s", exists ? "updated" : "created", operand(0));
-	json_t *grants = pack("[]"), *repository, *role;
-	size_t i;
+	const char *verb = exists ? "updated" : "created";
+	struct change *changes = arena_alloc(
+		invocation.arena, (invocation.args.option_count + 1) * sizeof(*changes));
+	json_t *held, *repository, *role;
+	size_t i, count = 1;
 
-	json_array_foreach(teams, i, role) {
-		const char *team = team_path(name.owner, text_at(role, "slug"));
-
-		plan_grant(grants, format("%s/%s", team, path), text_at(get(team), "slug"),
-			   role);
-	}
-	json_array_foreach(users, i, role) {
-		const char *login = text_at(find_user(text_at(role, "login")), "login");
-
-		plan_grant(grants, format("%s/collaborators/%s", path, encoded(login)), login,
-			   role);
-	}
 	if (exists) {
 		json_object_del(settings, "name");
-		repository = request("PATCH", repository_path(name), settings);
+		changes[0] = (struct change){"PATCH", repository_path(name), settings,
+					     "the settings"};
 	} else {
 		/* The API's default is public, as on GitHub. That of `sync` is private. */
 		json_object_update_missing(settings, pack("{ss}", "visibility", "private"));
-		repository = request("POST", format("%s/repos", owner), settings);
+		changes[0] = (struct change){"POST", format("%s/repos", owner), settings, NULL};
 	}
-	record_change(result);
-	json_array_foreach(grants, i, role) {
-		request("PUT", text_at(role, "path"),
-			pack("{ss}", "permission", text_at(role, "role")));
-		record_change(format("granted %s on %s to %s", text_at(role, "role"),
-				     operand(0), text_at(role, "holder")));
+	held = exists && json_array_size(teams) > 0 ? get_all(format("%s/teams", path)) : NULL;
+	json_array_foreach(teams, i, role) {
+		const char *team = team_path(name.owner, text_at(role, "slug"));
+		const char *slug = text_at(get(team), "slug");
+
+		if (!is_already_in(held, slug, role_of(role)))
+			changes[count++] = plan_grant(format("%s/%s", team, path), slug, role);
 	}
-	show_result(repository, "%s", result);
+	held = exists && json_array_size(users) > 0
+		       ? get_all(format("%s/collaborators?affiliation=direct", path))
+		       : NULL;
+	json_array_foreach(users, i, role) {
+		const char *login = text_at(find_user(text_at(role, "login")), "login");
+
+		if (!is_already_in(held, login, role_of(role)))
+			changes[count++] =
+				plan_grant(format("%s/collaborators/%s", path, encoded(login)),
+					   login, role);
+	}
+	/* Roles on a repository that does not exist yet cannot be tried, and take nothing away.
+	 */
+	confirm_effect(changes, exists ? count : 1,
+		       !exists			   ? NO_EFFECT
+		       : option("--lower") != NULL ? ASK_ON_TERMINAL
+						   : ASK_IF_LOSS,
+		       NULL, format("The repository %s will be %s.", operand(0), verb));
+	repository = request(changes[0].method, changes[0].path, settings);
+	record_change(format("%s the repository %s", verb, operand(0)));
+	for (const struct change *c = changes + 1; c < changes + count; c++) {
+		request(c->method, c->path, c->body);
+		record_change(format("granted %s on %s to %s", role_of(c->body), operand(0),
+				     c->label));
+	}
+	show_result(repository, "%s the repository %s", verb, operand(0));
 }
 
 void repo_add(void)
@@ -233,10 +301,13 @@ void repo_accept(void)
 	const char *path = repository_path(split_name(operand(0), REPOSITORY_FORM));
 	const char *kind = option("--owner") != NULL ? "owner" : "repository";
 	const char *id = strcmp(operand(1), "none") == 0 ? NULL : operand(1);
-	const json_t *result = request(
-		"PUT", format("%s%s/ci-identities", is_dry_run() ? "dry-run/" : "", path),
+	const json_t *result = confirmed_request(
+		"PUT", format("%s/ci-identities", path),
 		pack("{ss ss ss* ss?}", "issuer", option("--issuer"), "kind", kind, "name",
-		     option("--name"), "id", id));
+		     option("--name"), "id", id),
+		ASK_ON_TERMINAL | NO_EFFECT | OWN_DRY_RUN, NULL,
+		"This replaces the %s ID that the CI jobs of %s must have, and revokes the tokens of the former one.",
+		kind, operand(0));
 
 	show_result(result, "%s the ID of the %s %s from %s to %s; revoked tokens: %s",
 		    is_dry_run() ? "would change" : "changed", kind, text_at(result, "name"),
@@ -247,15 +318,14 @@ void repo_accept(void)
 void repo_remove(void)
 {
 	const char *path = repository_path(split_name(operand(0), REPOSITORY_FORM));
-	const json_t *repository;
 
 	if (credentials()->is_local_admin)
 		set_hint("Only the repository's admins can delete it. Set PACKHOUSE_TOKEN, or "
 			 "run `packhouse login URL`.");
-	repository = get(path);
-	rehearse("DELETE", path, NULL);
-	confirm(repository,
-		"The repository %s will be deleted, and its packages will be unlinked.",
-		operand(0));
-	show_result(request("DELETE", path, NULL), "deleted the repository %s", operand(0));
+	show_result(
+		confirmed_request(
+			"DELETE", path, NULL, ASK_ALWAYS, subject_at(path),
+			"The repository %s will be deleted, and its packages will be unlinked.",
+			operand(0)),
+		"deleted the repository %s", operand(0));
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "deploy/client/effect.h"
 #include "deploy/client/handlers.h"
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
@@ -45,23 +46,32 @@ static const char *describe_packages(const json_t *role)
 	return format("%s/%s", operand(0), stored_pattern(text_at(role, "pattern")));
 }
 
-void role_grant(void)
-{
-	json_t *role = selected_role();
-
-	json_object_set_new(role, "role", json_string(operand(1)));
-	label_field("role", "ROLE");
-	role = request("POST", roles_path(), role);
-	show_result(role, "granted %s on %s to %s", operand(1), describe_packages(role),
-		    describe_grantee(role));
-	mention_saved_patterns(operand(0), "role",
-			       string_at(role, "team") ?: text_at(role, "robot"));
-}
-
 static bool is_selected(const json_t *role, const void *selected)
 {
 	return strcasecmp(describe_grantee(role), describe_grantee(selected)) == 0 &&
 	       equal(text_at(role, "pattern"), stored_pattern(text_at(selected, "pattern")));
+}
+
+void role_grant(void)
+{
+	json_t *role = selected_role();
+	const json_t *held = find_first(roles_path(), is_selected, role);
+
+	if (already_has_role(describe_grantee(role), describe_packages(role),
+			     string_at(held, "role"), operand(1))) {
+		if (option("--json") != NULL)
+			print_json(held);
+		return;
+	}
+	json_object_set_new(role, "role", json_string(operand(1)));
+	label_field("role", "ROLE");
+	role = confirmed_request("POST", roles_path(), role, ASK_IF_LOSS, NULL,
+				 "The %s will get the %s role on %s.", describe_grantee(role),
+				 operand(1), describe_packages(role));
+	show_result(role, "granted %s on %s to %s", operand(1), describe_packages(role),
+		    describe_grantee(role));
+	mention_saved_patterns(operand(0), "role",
+			       string_at(role, "team") ?: text_at(role, "robot"));
 }
 
 void role_revoke(void)
@@ -77,9 +87,8 @@ void role_revoke(void)
 		     "patterns",
 		     grantee, packages, operand(0));
 	path = format("%s/%s", roles_path(), text_at(role, "id"));
-	rehearse("DELETE", path, NULL);
-	confirm(role, "The %s will lose the %s role on %s.", grantee, text_at(role, "role"),
-		packages);
-	request("DELETE", path, NULL);
+	confirmed_request("DELETE", path, NULL, ASK_ALWAYS, role,
+			  "The %s will lose the %s role on %s.", grantee, text_at(role, "role"),
+			  packages);
 	show_result(NULL, "revoked the role of %s on %s", grantee, packages);
 }

@@ -1,5 +1,6 @@
 /* `packhouse sign-in`: the site's sign-in policy and the renewal of sign-ins. `org limits` is
  * the same policy's counterpart in an organization. */
+#include "deploy/client/effect.h"
 #include "deploy/client/fields.h"
 #include "deploy/client/handlers.h"
 #include "deploy/client/http.h"
@@ -59,7 +60,8 @@ void sign_in_set(void)
 
 	if (equal(option("--emergency"), "none"))
 		json_array_clear(member(changes, "emergency_accounts"));
-	show_policy(request("PATCH", PATH, changes));
+	show_policy(confirmed_request("PATCH", PATH, changes, ASK_ON_TERMINAL | NO_EFFECT, NULL,
+				      "The sign-in policy will be changed."));
 }
 
 void org_limits(void)
@@ -72,7 +74,12 @@ void org_limits(void)
 	const char *path = org_path(operand(0));
 	json_t *changes = fields_from_options(limits), *org;
 
-	org = json_object_size(changes) == 0 ? get(path) : request("PATCH", path, changes);
+	org = json_object_size(changes) == 0
+		      ? get(path)
+		      : confirmed_request(
+				"PATCH", path, changes, ASK_ON_TERMINAL, NULL,
+				"The limits of %s will be changed, which can stop members' tokens.",
+				operand(0));
 	if (json_object_get(org, "max_sign_in_age") == NULL)
 		fail("only members of %s with the scope read:org can see its limits",
 		     operand(0));

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "deploy/client/credentials.h"
+#include "deploy/client/effect.h"
 #include "deploy/client/handlers.h"
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
@@ -119,19 +120,19 @@ static void print_derived(const json_t *result, const char *list, const char *he
 				    COLUMN("ENDS-WITH", "token_last_eight")));
 }
 
-/* Lists the tokens that would be revoked too, and asks if there are any. */
-static void confirm_derived(const char *path)
+/* Lists the tokens that would be revoked too, and asks. */
+static void confirm_revocation(const char *path)
 {
 	struct response r = http_send("DELETE", format("dry-run/%s", path), NULL, NULL);
 	/* An older registry has no such dry run. The real request reports a missing token. */
 	const json_t *preview = r.status == 404 ? NULL : http_result(&r);
 	size_t count = (size_t)json_integer_value(member(preview, "revoked_count"));
 
-	if (count == 0)
-		return;
 	print_derived(preview, "revoked", "Created with it, and to be revoked with it");
-	confirm(preview, "This revokes token %s and, unless you pass --keep-derived, %s.",
-		operand(0), counted(count, "derived token"));
+	confirm(preview, "This revokes token %s%s.", operand(0),
+		count == 0 ? ""
+			   : format(" and, unless you pass --keep-derived, %s",
+				    counted(count, "derived token")));
 }
 
 void token_revoke(void)
@@ -144,8 +145,8 @@ void token_revoke(void)
 	const json_t *result;
 
 	/* Scripts do not need --yes. */
-	if (isatty(STDIN_FILENO) && !previews && *query == '\0' && option("--yes") == NULL)
-		confirm_derived(path);
+	if (isatty(STDIN_FILENO) && !previews && option("--yes") == NULL)
+		confirm_revocation(format("%s%s", path, query));
 	result = request("DELETE", format("%s%s", path, query), NULL);
 	show_result(result,
 		    previews ? "Dry run: token %s would be revoked." : "revoked token %s",
@@ -342,12 +343,10 @@ void robot_token(void)
 
 void robot_remove(void)
 {
-	const char *path = robot_path(robot_name());
-	const json_t *robot = get(path);
+	struct full_name name = robot_name();
+	const char *path = robot_path(name), *login = format("%s+%s", name.owner, name.name);
 
-	rehearse("DELETE", path, NULL);
-	confirm(robot, "The robot %s will be deleted, and its tokens will be revoked.",
-		text_at(robot, "login"));
-	show_result(request("DELETE", path, NULL), "deleted the robot %s",
-		    text_at(robot, "login"));
+	show_result(confirmed_request("DELETE", path, NULL, ASK_ALWAYS, subject_at(path),
+				      "The robot %s will be deleted.", login),
+		    "deleted the robot %s", login);
 }

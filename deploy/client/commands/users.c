@@ -2,6 +2,7 @@
 #include <strings.h>
 
 #include "deploy/client/credentials.h"
+#include "deploy/client/effect.h"
 #include "deploy/client/handlers.h"
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
@@ -65,12 +66,10 @@ void user_show(void)
 			    COLUMN("2FA", "two_factor_authentication")));
 }
 
-/* Sends a request to PREFIX/USERNAME/SUFFIX. */
-static json_t *user_request(const char *method, const char *prefix, const char *suffix,
-			    const json_t *body)
+/* PREFIX/USERNAME/SUFFIX */
+static const char *user_path(const char *prefix, const char *suffix)
 {
-	return request(method, format("%s/%s%s", prefix, user_segment(operand(0)), suffix),
-		       body);
+	return format("%s/%s%s", prefix, user_segment(operand(0)), suffix);
 }
 
 void user_add(void)
@@ -82,7 +81,7 @@ void user_add(void)
 
 	record_change(format("created the user %s", operand(0)));
 	if (option("--admin") != NULL) {
-		user_request("PUT", "users", "/site_admin", NULL);
+		request("PUT", user_path("users", "/site_admin"), NULL);
 		record_change(format("made %s a site administrator", operand(0)));
 	}
 	session = try_get("session");
@@ -96,7 +95,7 @@ void user_add(void)
 
 void user_password(void)
 {
-	json_t *setup = user_request("POST", "admin/users", "/password-setup", NULL);
+	json_t *setup = request("POST", user_path("admin/users", "/password-setup"), NULL);
 	const char *url =
 		format("%s/setup#%s", credentials()->public_url, text_at(setup, "setup_token"));
 
@@ -113,29 +112,35 @@ void user_password(void)
 
 void user_logout(void)
 {
-	show_result(user_request("DELETE", "admin/users", "/sessions", NULL),
+	show_result(request("DELETE", user_path("admin/users", "/sessions"), NULL),
 		    "%s is signed out everywhere", operand(0));
 }
 
 void user_reset_two_factor(void)
 {
-	confirm(find_user(operand(0)),
-		"The authenticator and recovery codes of %s will be deleted, "
-		"and the user will be signed out.",
-		operand(0));
-	show_result(user_request("DELETE", "admin/users", "/two-factor", NULL),
-		    "reset two-factor sign-in for %s", operand(0));
+	show_result(
+		confirmed_request("DELETE", user_path("admin/users", "/two-factor"), NULL,
+				  ASK_ALWAYS | NO_EFFECT, NULL,
+				  "The authenticator and recovery codes of %s will be deleted, "
+				  "and the user will be signed out.",
+				  operand(0)),
+		"reset two-factor sign-in for %s", operand(0));
 }
 
 void user_rename(void)
 {
-	show_result(user_request("PATCH", "admin/users", "", pack("{ss}", "login", operand(1))),
+	show_result(confirmed_request("PATCH", user_path("admin/users", ""),
+				      pack("{ss}", "login", operand(1)), ASK_IF_LOSS, NULL,
+				      "The account %s will be renamed to %s.", operand(0),
+				      operand(1)),
 		    "renamed %s to %s", operand(0), operand(1));
 }
 
 void user_release(void)
 {
-	json_t *user = user_request("DELETE", "admin/usernames", "", NULL);
+	json_t *user = confirmed_request(
+		"DELETE", user_path("admin/usernames", ""), NULL, ASK_ON_TERMINAL | NO_EFFECT,
+		NULL, "The name %s will be free for a new account.", operand(0));
 
 	show_result(user, "released %s; the account that had this name is now %s", operand(0),
 		    text_at(user, "login"));
@@ -143,8 +148,10 @@ void user_release(void)
 
 void user_suspend(void)
 {
-	show_result(user_request("PUT", "users", "/suspended",
-				 pack("{ss*}", "reason", option("--reason"))),
+	show_result(confirmed_request("PUT", user_path("users", "/suspended"),
+				      pack("{ss*}", "reason", option("--reason")),
+				      ASK_ON_TERMINAL, NULL, "The user %s will be suspended.",
+				      operand(0)),
 		    "%s is suspended", operand(0));
 }
 
@@ -155,7 +162,9 @@ static bool is_blocked(const json_t *user, const void *login)
 
 void user_resume(void)
 {
-	json_t *result = user_request("DELETE", "users", "/suspended", NULL);
+	json_t *result =
+		confirmed_request("DELETE", user_path("users", "/suspended"), NULL, ASK_IF_LOSS,
+				  NULL, "The suspension of %s will be lifted.", operand(0));
 	const char *rest = "";
 
 	if (find_first(with_query("admin/users", "q", operand(0)), is_blocked, operand(0)) !=
@@ -167,10 +176,13 @@ void user_resume(void)
 static void change_site_role(const char *method, const char *verb, const char *rest)
 {
 	bool auditor = option("--auditor") != NULL;
+	const char *role = auditor ? "an auditor" : "a site administrator";
 
-	show_result(user_request(method, "users", auditor ? "/auditor" : "/site_admin", NULL),
-		    "%s %s %s%s", operand(0), verb,
-		    auditor ? "an auditor" : "a site administrator", rest);
+	show_result(confirmed_request(method,
+				      user_path("users", auditor ? "/auditor" : "/site_admin"),
+				      NULL, ASK_IF_LOSS, NULL, "The user %s will %s %s.",
+				      operand(0), equal(method, "PUT") ? "be" : "not be", role),
+		    "%s %s %s%s", operand(0), verb, role, rest);
 }
 
 void user_promote(void)
@@ -195,14 +207,11 @@ void user_demote(void)
 
 void user_remove(void)
 {
-	rehearse("DELETE", with_force(format("admin/users/%s", user_segment(operand(0)))),
-		 NULL);
-	confirm(find_user(operand(0)),
-		"The user %s will be permanently deleted. The user's packages will be "
-		"deleted too, but a site administrator can restore them to another owner "
-		"during the restore window. "
-		"If the user has ever had public packages, the name can never be used again.",
-		operand(0));
-	show_result(user_request("DELETE", "admin/users", with_force(""), NULL), "deleted %s",
-		    operand(0));
+	show_result(
+		confirmed_request(
+			"DELETE", with_force(user_path("admin/users", "")), NULL, ASK_ALWAYS,
+			subject_at(user_path("users", "")),
+			"The account %s will be permanently deleted. " DELETED_ACCOUNT_FACTS,
+			operand(0)),
+		"deleted %s", operand(0));
 }

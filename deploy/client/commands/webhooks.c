@@ -1,6 +1,7 @@
 /* `packhouse webhook`. */
 #include <unistd.h>
 
+#include "deploy/client/effect.h"
 #include "deploy/client/fields.h"
 #include "deploy/client/handlers.h"
 #include "deploy/client/output.h"
@@ -182,8 +183,8 @@ void webhook_remove(void)
 	const char *path = hook_path();
 	const json_t *hook = get(path);
 
-	rehearse("DELETE", path, NULL);
-	confirm(hook, "The webhook %s to %s will be deleted.", operand(1),
-		text_at(hook, "config.url"));
-	show_result(request("DELETE", path, NULL), "deleted the webhook %s", operand(1));
+	show_result(confirmed_request("DELETE", path, NULL, ASK_ALWAYS, hook,
+				      "The webhook %s to %s will be deleted.", operand(1),
+				      text_at(hook, "config.url")),
+		    "deleted the webhook %s", operand(1));
 }

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "deploy/client/effect.h"
 #include "deploy/client/handlers.h"
 #include "deploy/client/http.h"
 #include "deploy/client/output.h"
@@ -301,11 +302,11 @@ void kubernetes_remove(void)
 	if (try_get(format("%s/sign-in", issuer_path(cluster))) != NULL)
 		fail("users sign in through the issuer %s; edit it at %s",
 		     text_at(cluster, "issuer"), issuer_path(cluster));
-	rehearse("DELETE", issuer_path(cluster), NULL);
-	confirm(cluster,
-		"The issuer %s with the audience %s will be deleted. Nodes that still "
-		"send its tokens can no longer pull any image, even a public one.",
-		text_at(cluster, "issuer"), operand(0));
-	show_result(request("DELETE", issuer_path(cluster), NULL), "removed the cluster %s",
-		    operand(0));
+	show_result(
+		confirmed_request(
+			"DELETE", issuer_path(cluster), NULL, ASK_ALWAYS, cluster,
+			"The issuer %s with the audience %s will be deleted. Nodes that still "
+			"send its tokens can no longer pull any image, even a public one.",
+			text_at(cluster, "issuer"), operand(0)),
+		"removed the cluster %s", operand(0));
 }

@@ -255,6 +255,8 @@ static int await_create(struct request *rq, const struct account *owner)
 		return status;
 	rc = await_repository_create(rq->worker->metadb, &who, owner->id, wanted, &id);
 	status = api_repository_refused(rq, rc, "creating a repository");
+	if (status == 0 && rq->dry_run)
+		return reply(rq, 204);
 	return status != 0 ? status
 			   : await_reply_repository(rq, 201, owner->login,
 						    row_text(wanted, "name"));
