@@ -320,7 +320,7 @@ DECLARE
 	trial record;
 	y policy;
 	p package;
-	covered package;
+	covered record;
 	m manifest;
 BEGIN
 	p_account_id := coalesce((SELECT l.namespace_id FROM package l WHERE l.id = p_package_id), p_account_id);
@@ -343,15 +343,19 @@ BEGIN
 		IF p.id IS NULL OR p.id <> p_package_id THEN
 			RETURN jsonb_build_object('images', images, 'cursor', NULL, 'incomplete', NULL);
 		END IF;
-		covered := CASE WHEN policy_covers(p_document, p.name) THEN p ELSE (SELECT alias_package(a)
+		SELECT p AS package, y AS policy INTO covered WHERE policy_covers(p_document, p.name);
+		IF NOT FOUND THEN
+			SELECT alias_package(a) AS package, alias_policy(a, y) AS policy INTO covered
 			FROM package_alias a WHERE a.package_id = p.id AND a.namespace_id + 0 = p_account_id
-			AND NOT a.disabled AND policy_covers(p_document, a.name) LIMIT 1) END;
-		CONTINUE WHEN covered.id IS NULL;
+			AND NOT a.disabled AND policy_covers(p_document, a.name) LIMIT 1;
+			CONTINUE WHEN NOT FOUND;
+		END IF;
 		FOR m IN SELECT * FROM manifest l WHERE l.package_id = p.id AND l.deleted_at IS NULL
 			AND l.id > CASE WHEN p.id = after[1] THEN after[2] ELSE 0 END ORDER BY l.id LIMIT p_most
 		LOOP
 			IF inventory_listed(ARRAY[m.id]) <> '{}' THEN
-				images := images || coalesce(policy_preview_version(covered, m, y), '[]');
+				images := images
+					|| coalesce(policy_preview_version(covered.package, m, covered.policy), '[]');
 			END IF;
 			p_most := p_most - 1;
 			IF p_most = 0 THEN

@@ -16,10 +16,8 @@ BEGIN
 	RETURN p;
 END $$;
 
--- The policy of the alias's namespace, in which the exceptions that followed the package also name the alias.
-CREATE OR REPLACE FUNCTION alias_policy(a package_alias) RETURNS policy LANGUAGE plpgsql STABLE AS $$
-DECLARE
-	y policy := (SELECT l FROM policy l WHERE l.account_id = a.namespace_id);
+-- A policy of the alias's namespace, in which the exceptions that followed the package also name the alias.
+CREATE OR REPLACE FUNCTION alias_policy(a package_alias, y policy) RETURNS policy LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	IF a.exceptions <> '{}' AND y.document -> 'exceptions' <> '[]' THEN
 		y.document := jsonb_set(y.document, '{exceptions}', (SELECT jsonb_agg(CASE
@@ -29,6 +27,12 @@ BEGIN
 			FROM package p, jsonb_array_elements(y.document -> 'exceptions') e WHERE p.id = a.package_id));
 	END IF;
 	RETURN y;
+END $$;
+
+-- The same for the stored policy.
+CREATE OR REPLACE FUNCTION alias_policy(a package_alias) RETURNS policy LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN alias_policy(a, (SELECT l FROM policy l WHERE l.account_id = a.namespace_id));
 END $$;
 
 -- Whether a policy covers the alias, and is stricter there than it is under the package's current name.
