@@ -1,6 +1,6 @@
 // The blocks of an account or the site, and the dialogs that add and lift them. Pages load it on demand.
 import {
-	ago, api, badge, confirmDialog, count, el, field, fill, icon, notice, pager, showDialog, showInfo, showToast,
+	ago, api, badge, changeDialog, count, el, field, fill, icon, notice, pager, showDialog, showInfo, showToast,
 	t, table, whileBusy,
 } from "./core.js";
 import {texts} from "../text/blocks";
@@ -16,9 +16,11 @@ const short = (/** @type {string} */ digest) => el("code", {title: digest}, dige
 const exactly = (/** @type {string} */ time) =>
 	new Date(time).toLocaleString(document.documentElement.lang, {dateStyle: "medium", timeStyle: "medium"});
 
+const callerFor = async (/** @type {Scope} */ scope) => (scope === "admin" ? (await import("./admin.js")).admin : api);
+
 /** A request to a list of blocks. @param {Scope} scope @param {string} rest @param {Parameters<typeof api>[1]} [options] */
 async function send(scope, rest, options) {
-	const call = scope === "admin" ? (await import("./admin.js")).admin : api;
+	const call = await callerFor(scope);
 	return (await call(`${scope}/policy/blocks${rest}`, options)).data;
 }
 
@@ -211,7 +213,8 @@ export async function blockList(scope) {
 	const show = async (/** @type {string} */ digest) =>
 		showInfo(texts.affected, previewContent(await loadPreview(scope, [digest], showToast)));
 	const lift = async (/** @type {string} */ digest) => {
-		await confirmDialog(texts.liftTitle, texts.liftWhy, texts.lift, () => send(scope, `/${digest}`, {method: "DELETE"}));
+		const change = {method: "DELETE", path: `${scope}/policy/blocks/${digest}`};
+		await changeDialog(texts.liftTitle, null, texts.lift, change, {call: await callerFor(scope)});
 		location.reload();
 	};
 	return (/** @type {boolean} */ mayChange) => {

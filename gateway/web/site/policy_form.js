@@ -7,7 +7,7 @@ import {
 	autocompleteField,
 	badge,
 	card,
-	confirmDialog,
+	changeDialog,
 	dangerZone,
 	el,
 	field,
@@ -230,7 +230,7 @@ export function policyForm(path, stored, options) {
 			if (matches) place.querySelector("form > .wrong").before(matches);
 		};
 		const remove = () =>
-			confirmDialog(texts.deleteTitle, texts.deleteWhy, texts.delete, () => api(path, {method: "DELETE"})).then(() => draw({mode: "off"}));
+			changeDialog(texts.deleteTitle, null, texts.delete, {method: "DELETE", path}).then(() => draw({mode: "off"}));
 		const wrong = el("p", {class: "wrong", role: "alert"}),
 			unsaved = Object.assign(badge(t.unsaved, "warning"), {hidden: true});
 		const form = el(

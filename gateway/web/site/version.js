@@ -4,10 +4,10 @@ import {
 	api,
 	ApiError,
 	card,
+	changeDialog,
 	choice,
 	command,
 	count,
-	deleteOrForce,
 	el,
 	fill,
 	icon,
@@ -81,16 +81,12 @@ async function addTag() {
 
 /** @param {string} tag @param {string} digest of the version on this page */
 function removeTag(tag, digest) {
-	showDialog(
-		t.removeTag(tag),
-		el("p", null, t.removeTagWhy),
-		t.remove,
-		() =>
-			deleteOrForce(api, `${path}/tags/${encodeURIComponent(tag)}?base_digest=${digest}`).catch(error => {
-				throw error.status === 409 ? new ApiError(texts.tagMoved(tag), 409) : error;
-			}),
-		{danger: true},
-	).then(() => location.reload());
+	/** @type {typeof api} */
+	const call = (...request) => api(...request).catch(error => {
+		throw error.status === 409 ? new ApiError(texts.tagMoved(tag), 409) : error;
+	});
+	const change = {method: "DELETE", path: `${path}/tags/${encodeURIComponent(tag)}?base_digest=${digest}`};
+	changeDialog(t.removeTag(tag), null, t.remove, change, {call}).then(() => location.reload());
 }
 
 /** @param {Required<Api.PackageVersion>} version @param {boolean} changes */

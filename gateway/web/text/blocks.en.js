@@ -73,5 +73,4 @@ export const texts = {
 	affected: "Affected images",
 	lift: "Lift",
 	liftTitle: "Lift this block?",
-	liftWhy: "Its images can be pulled again, unless another block covers them.",
 };

@@ -65,5 +65,4 @@ export const texts = {
 	affected: "受影响的镜像",
 	lift: "解除",
 	liftTitle: "解除此封禁？",
-	liftWhy: "除非另有封禁，其镜像将可再次拉取。",
 };

@@ -205,7 +205,6 @@ export const t = {
 	addTag: "Add tag",
 	addTagWhy: "If the tag already exists, it is moved to this version.",
 	removeTag: (/** @type {string} */ tag) => `Remove tag ${tag}`,
-	removeTagWhy: "Pulls of this tag will fail. The version itself is not deleted.",
 	remove: "Remove",
 	notHere: "Not in this package",
 	layers: "Layers and history",

@@ -188,7 +188,6 @@ export const t = {
 	addTag: "添加标签",
 	addTagWhy: "如果该标签目前指向其他版本，它将改为指向此版本。",
 	removeTag: (/** @type {string} */ tag) => `移除标签 ${tag}`,
-	removeTagWhy: "版本会保留，但不能再用此标签拉取。",
 	remove: "移除",
 	notHere: "不在此软件包中",
 	layers: "层和构建历史",

@@ -60,5 +60,5 @@ export const texts = {
 	conflict: "Not saved: another user has changed the same settings. Reload the page.",
 	delete: "Delete policy",
 	deleteTitle: "Delete this policy?",
-	deleteWhy: "Its rules and exceptions are deleted, and it no longer refuses pulls.",
+	deleteWhy: "Deletes its rules and exceptions.",
 };

@@ -60,5 +60,5 @@ export const texts = {
 	conflict: "未保存：其他用户已更改相同的设置。请刷新页面。",
 	delete: "删除策略",
 	deleteTitle: "删除此策略？",
-	deleteWhy: "其规则和例外将被删除，它不再拒绝任何拉取。",
+	deleteWhy: "删除其规则和例外。",
 };

@@ -261,6 +261,7 @@ await tests({
 				const {version_id: id} = await point(digests[1]);
 				await go(page, `/${path}/${id}`);
 				await page.click("[aria-label='Remove tag moving']");
+				await page.waitForSelector("dialog .effect");
 				await point(digests[0]);
 				await page.click(SUBMIT);
 				assert.match(await error(page, "dialog"), /moving now points to another version/);

@@ -61,10 +61,26 @@ async function blockPlatform(page) {
 	await page.waitForSelector("text=The blocks are in force");
 }
 
+async function confirmations(page) {
+	const confirm = async (address, button, effect) => {
+		await go(page, address);
+		await page.click(button);
+		assert.match(await words(page, "dialog .effect"), effect);
+		await page.click("dialog button:text-is('Cancel')");
+	};
+	const policy = `/organizations/${org}/settings/policy`;
+	await confirm(policy, "button:text-is('Delete policy')", /10 tags become available/);
+	await confirm(`${policy}?view=blocks`, "td button:text-is('Lift')", /1 tag becomes available.*multi:1/s);
+	await go(page, `${PACKAGES}/app/versions`);
+	const version = await page.getAttribute("tbody tr:has(.chip) a", "href");
+	await confirm(version, "[aria-label='Remove tag c1']", /app:c1/);
+}
+
 await tests({
 	"a policy's preview names the policy that still refuses, and lists every image": () => open(enforcePolicy, {login}),
 	"a typed pattern applies, and a wrong one is explained": () =>
 		open(cleanUp, {login, refused: answer => answer.status() === 422}),
 	"the preview of a deletion keeps the last tagged version": () => open(deleteAll, {login}),
 	"the selected platform is blocked": () => open(blockPlatform, {login}),
+	"removing a policy, a block or a tag shows its effect": () => open(confirmations, {login}),
 });

@@ -222,7 +222,6 @@ await tests({
 				await call(page, "PUT", "retention", {protect: ["pr-2"]});
 				await go(page, `${GUARDED}/${(await call(page, "GET", "tags/pr-2")).version_id}`);
 				await page.click("[aria-label='Remove tag pr-2']");
-				await page.click("dialog button[type=submit]");
 				await page.waitForSelector("dialog >> text=protected tag (pr-2)");
 				assert.doesNotMatch(await words(page, "dialog:has-text('Delete anyway')"), /force=true|--force/);
 				await Promise.all([page.waitForEvent("load"), page.click("dialog button:text-is('Delete anyway')")]);
@@ -272,7 +271,7 @@ await tests({
 				await page.waitForSelector(".chips >> text=stable");
 				await settled(page);
 				await page.click("[aria-label='Remove tag stable']");
-				await page.click("dialog >> text=Remove >> nth=-1");
+				await page.click("dialog [type=submit]");
 				await page.waitForSelector(".chips >> text=stable", {state: "detached"});
 				await settled(page);
 				await page.click(".chips >> text=1.2.0");
