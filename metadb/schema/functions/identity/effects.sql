@@ -51,6 +51,8 @@ BEGIN
 				UNION ALL SELECT organization_id FROM membership WHERE whole_user AND account_id = person) n (id)
 			JOIN package p ON p.namespace_id = n.id AND p.deleted_at IS NULL AND p.published_at IS NOT NULL
 			AND p.name LIKE coalesce(glob_like(pattern), '%') LIMIT most + 1);
+		ids := ids || ARRAY(SELECT a.package_id FROM package_alias a JOIN package p ON p.id = a.package_id
+			WHERE a.namespace_id = home AND p.namespace_id <> home AND pattern IS NULL LIMIT most + 1);
 		IF whole_user OR p_names ? 'robot' THEN
 			ids := ids || ARRAY(SELECT package_id FROM package_grant WHERE account_id = person
 				UNION ALL SELECT p.id FROM repository_grant g JOIN package p USING (repository_id)
@@ -165,13 +167,15 @@ BEGIN
 	AND (SELECT c.state FROM find_callers(ARRAY[NULL::bytea], ARRAY[t.id], ARRAY[t.account_id]) c) = :CALLER_ACTIVE;
 END $$;
 
--- The names by which a package can be pulled, the current one first. Other owners' names are shown to its admins.
-CREATE OR REPLACE FUNCTION effect_names(p package, p_admin boolean)
+-- The names by which a package can be pulled. Its admins may know all aliases, and an owner those in its namespace.
+CREATE OR REPLACE FUNCTION effect_names(p package, p_admin boolean, p_scope jsonb)
 RETURNS TABLE (namespace_id bigint, name text, shown text, current boolean) LANGUAGE sql STABLE AS $$
 	SELECT n.namespace_id, n.name, a.login || '/' || n.name, n.current FROM (
 		VALUES (p.namespace_id, p.name, true)
 		UNION ALL (SELECT l.namespace_id, l.name, false FROM package_alias l
-			WHERE l.package_id = p.id AND p_admin AND alias_active(l) ORDER BY 1, 2 LIMIT 100)
+			WHERE l.package_id = p.id AND alias_active(l)
+			AND (p_admin OR p_scope @> jsonb_build_object('owns', true, 'home', l.namespace_id))
+			ORDER BY 1, 2 LIMIT 100)
 	) n (namespace_id, name, current) JOIN account a ON a.id = n.namespace_id AND is_live(a.deleted_at)
 $$;
 
@@ -183,7 +187,7 @@ BEGIN
 	FROM (SELECT count(*) FROM (SELECT FROM manifest m WHERE m.package_id = p.id AND m.deleted_at IS NULL
 		LIMIT 100000) l) v (n), LATERAL (VALUES ('package', 1), ('versions', v.n + 1)) k (kind, rank)
 	UNION ALL SELECT effect_fact('name', n.namespace_id || '/' || n.name, 1, 'alias', n.shown)
-	FROM effect_names(p, p_admin) n
+	FROM effect_names(p, p_admin, p_scope) n
 	UNION ALL SELECT effect_fact('rule', r.type || ' ' || r.key, 1, r.type, r.name, 'package', p_shown)
 	FROM package_references(p, (p_scope ->> 'viewer')::bigint, (p_scope ->> 'token')::bigint) r
 	-- A change of the caller's own membership would only hide rules.
@@ -191,14 +195,14 @@ BEGIN
 END $$;
 
 -- The tags after p_after. Each has a fact for each name, and one that follows the package to a new name.
-CREATE OR REPLACE FUNCTION effect_tag_facts(p package, p_admin boolean, p_after text, p_limit integer)
+CREATE OR REPLACE FUNCTION effect_tag_facts(p package, p_admin boolean, p_scope jsonb, p_after text, p_limit integer)
 RETURNS TABLE (place text, fact jsonb) LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN QUERY SELECT t.name::text, effect_fact('tag', i.id, (r.reason IS NULL)::integer, 'tag',
 		n.shown || ':' || t.name, p_value => digest_text(m.algorithm, m.digest), p_reason => r.reason)
 	FROM (SELECT * FROM tag l WHERE l.package_id = p.id AND l.name > p_after AND NOT l.aside
 		ORDER BY l.name LIMIT p_limit) t
-	JOIN manifest m ON m.id = t.manifest_id, effect_names(p, p_admin) n,
+	JOIN manifest m ON m.id = t.manifest_id, effect_names(p, p_admin, p_scope) n,
 	pull_refusal_now(m.id, n.namespace_id, n.name) r (reason),
 	LATERAL (SELECT n.namespace_id || '/' || n.name UNION ALL SELECT 'current' WHERE n.current) i (id);
 END $$;
@@ -308,7 +312,7 @@ BEGIN
 				INTO more, after, places FROM (
 					SELECT '', x FROM effect_package_facts(p, shown, e.admin, p_scope) x
 					WHERE pass = 'objects' AND p.id IS NOT NULL
-					UNION ALL SELECT * FROM effect_tag_facts(p, e.admin, after, slice)
+					UNION ALL SELECT * FROM effect_tag_facts(p, e.admin, p_scope, after, slice)
 					WHERE pass = 'tags' AND p.id IS NOT NULL
 					UNION ALL SELECT * FROM effect_access_facts(p, shown, CASE WHEN NOT e.admin THEN own
 						WHEN p.namespace_id IS DISTINCT FROM person THEN holders END, viewer, token,
