@@ -30,7 +30,7 @@ SAMPLE = """
     hold+version-delete org-restrict+package-publish package-purge+package-restore issuer-disable+token-exchange
     sessions-end+token-create-in-session password-set+sign-in sign-in-oidc+user-suspend
     ci-identity-accept+token-exchange repo-transfer+token-exchange issuer-delete+sso-authorize package-rename+push
-    org-rename+token-exchange
+    org-rename+token-exchange issuer-sign-in+issuer-sign-in-delete
 """.split()
 
 # (pairs, what may differ, reason). The first two are regular expressions; see differences().

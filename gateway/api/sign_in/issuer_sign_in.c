@@ -166,6 +166,7 @@ static int await_add_offer(struct request *rq, int64_t id, json_t *fields)
 	    json_object_get(fields, "token_url") != NULL)
 		return 0;
 	rc = await_issuer_sign_in_get(db, rq->arena, id, &found);
+	json_object_set_new(fields, "existed", json_boolean(rc == 0));
 	if (rc != ERR_NOT_FOUND)
 		return rc;
 	rc = await_issuer_find(db, rq->arena, id, NULL, &issuer);

@@ -598,6 +598,9 @@ BEGIN
 		RETURN false;
 	END IF;
 	SELECT * INTO was FROM issuer_sign_in WHERE issuer_id = p_issuer_id;
+	IF NOT FOUND AND p_fields @> '{"existed": true}' THEN	-- the request starts over, and asks for an offer
+		RAISE EXCEPTION 'the sign-in settings were deleted meanwhile' USING ERRCODE = 'PH401';
+	END IF;
 	usual := CASE WHEN FOUND THEN was ELSE jsonb_populate_record(was, p_fields -> 'offered') END;
 	IF usual.renewal AND NOT p_fields ? 'renewal' THEN
 		s.renewal := true;
