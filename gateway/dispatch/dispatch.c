@@ -247,8 +247,7 @@ static void await_serve(struct request *rq)
 	if (rq->cached_auth != NULL)
 		await_auth_cached_recheck(rq);
 	await_auth_guard_confirm(rq);
-	if (rq->api_kind == API_REST && rq->answer.status == 404 && rq->match.route != NULL &&
-	    (!rq->dry_run || rq->inspects_config))
+	if (rq->api_kind == API_REST && rq->answer.status == 404 && rq->match.route != NULL)
 		await_moved_reply(rq);
 	if (rq->answer.status == 0 && !rq->answer.none && rc < 0)
 		reply_failure(rq, rc, "serving the request");
