@@ -6,9 +6,10 @@ import re
 import pytest
 
 from harness.client import new_shell  # noqa: F401
+from harness.cluster import ROOT
 from harness.people import OWNER_SCOPES, Person, enroll, invalid, refused
-from harness.registry import ok
-from harness.retention import RULE, push_old_builds, run_rules
+from harness.registry import manifest_of, ok
+from harness.retention import RULE, make_older, push_old_builds, run_rules
 from harness.run import wait_for
 
 SHARES_CLUSTER = True
@@ -118,6 +119,12 @@ def test_scheduled_run_of_a_package_rule_is_listed_until_it_expires(cluster):
     run_rules(cluster, lambda: owner.tags("app") == ["latest"])
     run = owner.finished()
     assert (run["scheduled"], run["images"]) == (True, 2)
+    # The previous release stored the rule only in the audit log.
+    cluster.query("UPDATE manifest SET deletion_rule = NULL WHERE package_id = %s AND deleted_tags = '{v2}'",
+                  owner.get(package)["id"])
+    script = (ROOT / "metadb/schema/changes/0711_deletion_rules.sql").read_text()
+    for statement, in cluster.query(script.replace("%", "%%")):
+        cluster.query(statement)
     assert {(one["deleted_by"], one["deleted_by_rule"])
             for one in owner.get(f"{package}/versions?state=deleted")} == {(None, RULE["name"])}
     assert [(one["id"], one["rules"]) for one in owner.get(f"{package}/versions/deletion-runs")] == [
@@ -133,6 +140,22 @@ def test_scheduled_run_of_a_package_rule_is_listed_until_it_expires(cluster):
                   "WHERE account_id = %s AND images > 0 RETURNING 1", account)
     run_rules(cluster, lambda: len(owner.get(owner.runs)["runs"]) == 1)
     assert cluster.query("SELECT 1 FROM retention_run_image WHERE account_id = %s", account) == []
+
+
+@pytest.mark.large
+def test_undo_of_a_large_run_has_pages(cluster):
+    owner = Owner(cluster, ["app"])
+    registry, name = owner.registry(), f"{owner.namespace}/app"
+    registry.push_blob(name, b"{}")
+    for tag in (f"v{number}" for number in range(3, 502)):
+        ok(registry.put_manifest(name, tag, manifest_of(b"{}", [], annotations={"tag": tag})), 201)
+    make_older(cluster, owner.namespace, 3)
+    run, cursor, sizes = owner.clean_up(), None, []
+    while cursor or not sizes:
+        page = owner.undo(run, cursor=cursor)
+        cursor = page["cursor"]
+        sizes.append(len(page["images"]))
+    assert sum(sizes) == 501 and max(sizes) <= 500 and owner.finished()["restored"] == 501
 
 
 def test_runs_need_an_owner_and_the_scopes(cluster):

@@ -156,6 +156,25 @@ H_TEST(a_failing_account_does_not_delay_the_next_one)
 
 	assert_int_equal(await_retention_next(h_db, 2, 0, &run), ERR_CORRUPT);
 	assert_int_equal(run.images, 1);
+	assert_int_equal(await_h_int("SELECT sum(failures) FROM retention_run"), 1);
+}
+
+/* Otherwise an owner who keeps requesting runs would stop everybody else's cleanup. */
+H_TEST(a_requested_run_and_the_round_take_turns)
+{
+	static const char *const request =
+		"SELECT retention_run_request(NULL, max(account_id)) FROM account_retention";
+
+	await_h_sql("TRUNCATE retention_place, retention_run");
+	await_h_sql("INSERT INTO retention_place DEFAULT VALUES");
+	await_h_sql(request);
+	await_h_sql("SELECT retention_next(2, 3600)");
+	assert_int_equal(await_h_int("SELECT keeper FROM retention_place"), 0);
+	await_h_sql(request);
+	await_h_sql("SELECT retention_next(2, 3600)");
+	assert_int_equal(await_h_int("SELECT keeper FROM retention_place"), 2);
+	assert_int_equal(await_h_int("SELECT count(retention_next(3, 3600))"), 0);
+	assert_int_equal(await_h_int("SELECT count(after_name) FROM retention_run"), 1);
 }
 
 int main(void)
@@ -165,6 +184,7 @@ int main(void)
 		cmocka_unit_test(expired_holds_are_deleted_in_batches),
 		cmocka_unit_test(a_step_reads_few_of_thousands_of_reports),
 		cmocka_unit_test(a_failing_account_does_not_delay_the_next_one),
+		cmocka_unit_test(a_requested_run_and_the_round_take_turns),
 	};
 
 	return cmocka_run_group_tests(tests, h_setup, h_teardown);

@@ -213,7 +213,6 @@ RETURNS text LANGUAGE sql IMMUTABLE AS $$
 	SELECT CASE WHEN p_action = 'user.sign_in_failed' AND p_namespace IS NULL THEN 'anonymous'
 		WHEN p_action LIKE 'remote.%' THEN p_detail ->> 'mode'
 		WHEN p_action = 'group_mapping.set' AND p_detail ->> 'team' IS NOT NULL THEN 'team'
-		WHEN p_action = 'manifest.delete' AND p_detail ? 'rule' THEN 'rule'
 		WHEN p_action LIKE 'token.%' AND p_detail -> 'kind' = (:TOKEN_CODESPACE)::text::jsonb THEN 'codespace'
 		WHEN p_detail ->> 'rule' IS NOT NULL THEN 'rule'
 		WHEN p_detail ? 'remote_id' THEN 'remote'
