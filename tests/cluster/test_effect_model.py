@@ -103,11 +103,13 @@ class World:
         owner, name = some("package").split("/")
         package, role = f"orgs/{owner}/packages/container/{name}", {"role": pick(ROLES[1:])}
         permission, new = {"permission": pick(["pull", "push", "admin"])}, pick(["", "prod-"]) + f"n{self.count}"
-        policy = {"mode": pick(["enforce", "enforce", "audit"]), "workflows": [{"repository": pick(["linked", repository])}],
+        policy = {"mode": pick(["enforce", "enforce", "audit"]),
+                  "workflows": [{"repository": pick(["linked", repository])}],
                   "exceptions": pick([[], [{"digest": self.manual, "reason": "needed"}]])}
         roles = self.cluster.query("SELECT id FROM package_role ORDER BY id") or [(0,)]
         return pick([
-            *((method, path, body if method == "PUT" else None) for method in ("PUT", "PUT", "DELETE") for path, body in (
+            *((method, path, body if method == "PUT" else None) for method in ("PUT", "PUT", "DELETE")
+              for path, body in (
                 (f"{package}/access/users/{pick([user, some('robot')])}", role),
                 (f"{package}/access/teams/{team.rpartition('/')[2]}", role),
                 (f"{package}/access/actions/{repository}", role),
@@ -123,7 +125,8 @@ class World:
             ("DELETE", f"{package}/aliases/{pick(sorted(self.pulled))}", None),
             ("PATCH", f"admin/organizations/{org}", {"login": self.prefix + new}),
             ("PATCH", f"orgs/{org}", {"default_repository_permission": pick(["none", "read", "write"])}),
-            ("PATCH", f"repos/{repository}", {"name": new}), ("POST", f"repos/{repository}/transfer", {"new_owner": org}),
+            ("PATCH", f"repos/{repository}", {"name": new}),
+            ("POST", f"repos/{repository}/transfer", {"new_owner": org}),
             ("PATCH", f"orgs/{team}", {"name": new, "parent_team_id": pick([None, names.get(("team", some("team")))])}),
             ("POST", f"orgs/{org}/package-roles", {**role, "pattern": "prod-*", **pick([
                 {"team": team.rpartition("/")[2]}, {"robot": some("robot")}])}),
@@ -148,7 +151,8 @@ def role_of(client, name):
 def compare(world, effect, before, after):
     entries = collections.defaultdict(list, {one["kind"]: one["entries"] for one in effect["sections"]})
     assert effect["complete"] and all(one["count"] == len(one["entries"]) for one in effect["sections"])
-    assert {one["name"] for one in entries["logins_stopped"] if one["type"] == "workflow"} == before.logins - after.logins
+    logins = {one["name"] for one in entries["logins_stopped"] if one["type"] == "workflow"}
+    assert logins == before.logins - after.logins
 
     names, reported, open_to = before.names | after.names, {}, {}
     for one in entries["access_lost"] + entries["access_gained"]:

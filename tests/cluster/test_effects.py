@@ -20,7 +20,8 @@ EXEMPT = {
     "removes only what is already deleted, and has its own preview": r"\S+-purge(-by-id)?|orphan-restore",
     "its dry run lists the tokens that it revokes": r"token-revoke(-any)?|ci-identity-accept",
     "revokes the credential that it presents": r"(device|workflow)-token-revoke|token-revoke-leaked",
-    "concerns passwords and sessions, not roles": r"password-\S+|two-factor-\S+|recovery-codes|sessions?-end\S*|sign-out",
+    "concerns passwords and sessions, not roles":
+        r"password-\S+|two-factor-\S+|recovery-codes|sessions?-end\S*|sign-out",
     "depends on what an identity provider says, or on each token's authorization":
         r"issuer-sign-in\S*|directory-delete|github-disconnect|identity-unlink|(site-)?mapping-delete|sso-de\S+"
         r"|sign-in-policy",
@@ -112,8 +113,9 @@ def test_it_gives_way_to_a_request_that_waits_for_it(runner, site, stage):
     pause = "BEGIN PERFORM pg_sleep(0.02) FROM generate_series(1, 30000) WHERE %s; RETURN NULL; END"
     [(original,)] = runner.query("SELECT pg_get_functiondef('pull_refusal_now'::regproc)")
     if stage == "change":
-        runner.query(f"CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS $$ {pause % 'true'} $$; CREATE TRIGGER "
-                     "slow AFTER UPDATE ON package FOR EACH ROW WHEN (NEW.name = 'slow') EXECUTE FUNCTION slow()")
+        runner.query(f"CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS $$ {pause % 'true'} $$")
+        runner.query("CREATE TRIGGER slow AFTER UPDATE ON package FOR EACH ROW WHEN (NEW.name = 'slow') "
+                     "EXECUTE FUNCTION slow()")
     else:
         runner.query(original.partition("$function$")[0] + "$$" + pause % "p_name = 'slow'" + "$$")
     try:
