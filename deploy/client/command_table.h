@@ -459,7 +459,7 @@ COMMAND("remote set OWNER ID [--active STATE] [--url URL] [--login FILE] [--auth
 	"PATTERN]… [--prune STATE] [--tags PATTERN]… [--interval DURATION] [--replace "
 	"STATE] [--team TEAM] [--max-age DURATION] [--keep-days N] [--max-size SIZE] "
 	"[--default-path PATH] [--share-private STATE] [--prefetch PLATFORM]… [--api-prefix "
-	"PATH] [--delay DURATION] [--delay-tags PATTERN]…",
+	"PATH] [--delay DURATION] [--delay-tags PATTERN]… [--dry-run]",
 	"changes the given settings; STATE is on or off, and `none` removes a login, a limit "
 	"or another optional value",
 	remote_update,

@@ -225,7 +225,8 @@ def test_signers_and_policies(cluster, packhouse, owner, scanner, tmp_path):
     exception = {"vulnerability": "CVE-2021-1", "until": "2020-01-01T00:00:00Z", "reason": "old"}
     useless = json.dumps({"mode": "enforce", "packages": ["a?p", "prod/*"], "exceptions": [exception]})
     warnings = packhouse.attempt("policy", "set", owner.org, "--file", "-", stdin=useless).stderr
-    assert re.fullmatch(r".*no rule.*\n.*exceptions\[0\] has expired\npackages: a\?p matches 1 stored package\n"
+    assert re.fullmatch(r"1 rule will start to apply:\n.*\n"
+                        r".*no rule.*\n.*exceptions\[0\] has expired\npackages: a\?p matches 1 stored package\n"
                         r".*warning: packages: prod/\* matches 0 stored packages\n", warnings)
     assert "one ID" in packhouse.error("policy", "set", owner.org, "--file", "-", stdin=useless.replace("2021-1", "21"))
     packhouse("policy", "delete", owner.org, "--yes")

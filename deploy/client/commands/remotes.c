@@ -279,7 +279,9 @@ void remote_update(void)
 
 	if (json_object_size(fields) == 0)
 		usage_error("give at least one setting");
-	show_remote(request("PATCH", remote_path(), fields));
+	show_remote(confirmed_request("PATCH", remote_path(), fields, ASK_IF_LOSS, NULL,
+				      "The remote %s of %s will be changed.", operand(1),
+				      operand(0)));
 	mention_saved_patterns(operand(0), "remote", operand(1));
 }
 
