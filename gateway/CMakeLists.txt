@@ -37,6 +37,9 @@ packhouse_library(packhouse_openapi openapi ${openapi_c} LINK packhouse_base Pkg
 set(web_c ${CMAKE_CURRENT_BINARY_DIR}/web_assets.c)
 packhouse_embed(${web_c} web *.js *.json *.css)
 
+set(audit_c ${CMAKE_CURRENT_BINARY_DIR}/audit_texts.c)
+packhouse_embed(${audit_c} api/site ../../web/text/*.json)
+
 add_subdirectory(manual)
 
 # From a request to its answer.
@@ -46,6 +49,6 @@ packhouse_library(packhouse_requests
 	request/request_origin.c request/route_path.c
 	LINK packhouse_gateway_text packhouse_manual_operations)
 
-packhouse_program(packhouse-gateway . ${web_c}
+packhouse_program(packhouse-gateway . ${web_c} ${audit_c}
 	LINK packhouse_requests packhouse_openapi packhouse_transfer packhouse_metadb packhouse_storage_client packhouse_bucket packhouse_outgoing
 		packhouse_directory packhouse_forge_client packhouse_manual PkgConfig::CMARK PkgConfig::ARCHIVE PkgConfig::QRENCODE PkgConfig::ZSTD)

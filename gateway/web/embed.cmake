@@ -5,7 +5,7 @@ include(${CMAKE_CURRENT_LIST_DIR}/asset_table.cmake)
 
 set(work "${OUT}.files")
 file(REMOVE_RECURSE "${work}")
-file(COPY "${DIR}/text/" DESTINATION "${work}" NO_SOURCE_PERMISSIONS FILES_MATCHING PATTERN errors.*.json PATTERN audit.*.json) # for message.c and audit.c
+file(COPY "${DIR}/text/" DESTINATION "${work}" NO_SOURCE_PERMISSIONS FILES_MATCHING PATTERN errors.*.json) # for message.c
 
 file(GLOB entries RELATIVE "${DIR}/site" "${DIR}/site/*.js" "${DIR}/site/*.css")
 list(REMOVE_ITEM entries components.js forms.js frame.js access.js disks.js) # parts of core.js, settings.js and health.js

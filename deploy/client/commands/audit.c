@@ -24,8 +24,8 @@ static const char *as_time(const json_t *ms)
 static bool is_duration(const char *key, const json_t *value)
 {
 	return json_is_integer(value) &&
-	       strstr(" delay interval max_age max_sign_in_age max_token_lifetime renewal_limit "
-		      "seconds sync_interval ",
+	       strstr(" delay interval max_age max_sign_in_age max_token_lifetime "
+		      "renewal_limit seconds sync_interval ",
 		      format(" %s ", key)) != NULL;
 }
 

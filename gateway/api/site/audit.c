@@ -19,7 +19,6 @@
 #include "gateway/request/json.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
-#include "gateway/web/asset.h"
 #include "metadb/accounts/audit_log.h"
 
 #define LINES	   "application/x-ndjson"
@@ -35,6 +34,8 @@ constexpr size_t PAGE_ROOM = 1024 * 1024; /* bytes of details */
 constexpr int STREAM_ROWS = 500;
 constexpr size_t STREAM_ROOM = 128 * 1024;
 constexpr int STREAMS_MAX = 8;
+
+extern const unsigned char audit_texts_en[], audit_texts_zh[]; /* embed.cmake */
 
 /* The requested page. */
 struct view {
@@ -185,11 +186,9 @@ static void set_terms(struct arena *a, const struct audit_phrase *p, struct audi
 	if (p->actor != NULL)
 		term[q->terms++] = arena_printf(a, "actor:%s", p->actor);
 	if (words)
-		term[q->terms++] = arena_printf(
-			a, "texts:%s", web_asset_find(web_assets, "audit.en.json")->plain);
+		term[q->terms++] = arena_printf(a, "texts:%s", audit_texts_en);
 	if (words && chinese)
-		term[q->terms++] = arena_printf(
-			a, "texts:%s", web_asset_find(web_assets, "audit.zh.json")->plain);
+		term[q->terms++] = arena_printf(a, "texts:%s", audit_texts_zh);
 	q->term = term;
 }
 
