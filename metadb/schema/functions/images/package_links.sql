@@ -109,7 +109,7 @@ BEGIN
 		PERFORM package_unlink(who, p.id);
 	ELSIF p_changes ? 'repository' AND (repo = p.repository_id
 			AND repository_visible(who.account_id, who.token_id, repo)) IS NOT TRUE THEN
-		-- The next steps need the admin role, which the new repository may not give, so inheritance resumes last.
+		-- Inheritance resumes last: the next steps need the admin role, which the new link may not give.
 		PERFORM package_inherit_set(who, p.id, false) WHERE NOT namespace_owned(p.namespace_id, who.account_id);
 		p_changes := jsonb_build_object('inherits', p.inherits) || p_changes;
 		refused := package_link(who, p.id, owner, p_changes ->> 'repository');
