@@ -1,6 +1,9 @@
 // Keeps the forms that add a grantee from lowering a role, which the API's PUT would do.
-import {fieldError} from "./core.js";
+import {api, fieldError} from "./core.js";
 import {alreadyThere} from "../text/grants";
+
+/** Unlike nullIfNotFound(), it does not take a canceled sign-in for an absence. @param {string} path */
+export const lookUp = path => api(path).then(({data}) => data, error => (error.status === 404 ? null : Promise.reject(error)));
 
 /**
  * Throws an error for the field, unless the grantee is new or the wanted role is higher than the current one.

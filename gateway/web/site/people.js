@@ -1,8 +1,8 @@
 // /orgs/ORG/people: the members of an organization and their roles. Owners also see the outside collaborators
 // and the invitations.
 import {stateBadge} from "./account_state";
-import {ago, api, badge, changeDialog, choice, command, confirmDialog, el, field, icon, list, notice, nullIfNotFound, savedChoice, sendChange, session, showDialog, showInfo, splitList, t, table, withAvatar} from "./core.js";
-import {refuseExisting} from "./grants";
+import {ago, api, badge, changeDialog, choice, command, confirmDialog, el, field, icon, list, notice, savedChoice, sendChange, session, showDialog, showInfo, splitList, t, table, withAvatar} from "./core.js";
+import {lookUp, refuseExisting} from "./grants";
 import {
 	loadOrganization, numbered, org, organizationPage, pages, personField, searchField, teamField, teamSlug,
 } from "./organization";
@@ -177,7 +177,7 @@ function add(scene) {
 		const name = login.value.trim(),
 			path = `orgs/${org}/memberships/${encodeURIComponent(name)}`,
 			wanted = roles.querySelector(":checked").value;
-		refuseExisting("login", name, ROLES, (await api(path).catch(nullIfNotFound))?.data.role, wanted);
+		refuseExisting("login", name, ROLES, (await lookUp(path))?.role, wanted);
 		return api(path, {method: "PUT", body: {role: wanted}});
 	};
 	return showDialog(

@@ -1,6 +1,7 @@
 // The dialogs that register or edit a source repository, and that link a package to one.
-import {api, ApiError, changeDialog, choice, el, field, fieldError, nullIfNotFound, sendChange, session, showDialog, t} from "./core.js";
+import {api, ApiError, changeDialog, choice, el, field, fieldError, sendChange, session, showDialog, t} from "./core.js";
 import {allValues, editedValues} from "./edits";
+import {lookUp} from "./grants";
 import {texts} from "../text/repository";
 
 /** @typedef {Pick<Api.Repository, "name"> & Partial<Api.Repository>} Draft */
@@ -82,8 +83,8 @@ export async function repositoryIn(input, owner, unknown = t.noSuchRepository) {
 		written = key?.replace(/^[^/]*\//, "") ?? (text.includes("/") ? text : `${owner}/${text}`);
 	for (const full of new Set([written, ...(key ? [`${owner}/${parseRepository(key).name}`] : [])])) {
 		if (!/^\w[\w.-]*\/(?!\.\.?$)[\w.-]+$/.test(full)) continue;
-		/** @type {Api.Repository | undefined} */
-		const found = (await api(`repos/${full}`).catch(nullIfNotFound))?.data;
+		/** @type {Api.Repository | null} */
+		const found = await lookUp(`repos/${full}`);
 		if (!found) continue;
 		if (key === null || (found.source_url ? sourceKey(found.source_url) === key : full === written)) return found.full_name;
 	}

@@ -3,7 +3,7 @@ import {stateBadge} from "./account_state";
 import {api, ApiError, autocompleteField, badge, changeDialog, dangerZone, el, field, fieldError, nullIfNotFound, savedChoice, sendChange, settingRow, showDialog, t, table, withAvatar} from "./core.js";
 import {editedValues} from "./edits";
 import {accessSection} from "./effective_access";
-import {refuseExisting} from "./grants";
+import {lookUp, refuseExisting} from "./grants";
 import {allPages} from "./paging";
 import {rolesSection} from "./pattern_roles";
 import {numbered, org, organizationPage, pages, personField} from "./organization";
@@ -149,7 +149,7 @@ function addMember(team, {again, manages}) {
 		const address = `${path}/memberships/${quoted}`,
 			wanted = role.querySelector(":checked").value;
 		if (!team.members.some(one => one.inherited && one.login === name.toLowerCase()))
-			refuseExisting("login", name, ROLES, (await api(address).catch(nullIfNotFound))?.data.role, wanted);
+			refuseExisting("login", name, ROLES, (await lookUp(address))?.role, wanted);
 		return api(address, {method: "PUT", body: {role: wanted}});
 	};
 	return showDialog(
