@@ -89,6 +89,14 @@ def test_a_transfer_and_a_deletion_name_what_is_lost(cluster, packhouse, owner, 
     assert "the only owner" in packhouse.error("user", "delete", owner.login, **admin)
 
 
+def test_a_rename_asks_before_it_ends_an_exception(packhouse, owner, package):
+    exception = {"vulnerability": "CVE-2021-44228", "packages": ["ap*"], "reason": "not reachable"}
+    packhouse("policy", "set", owner.org, "--file", "-", stdin=json.dumps({"mode": "audit", "exceptions": [exception]}))
+    status, screen = packhouse.on_terminal("package", "rename", package, "new", prompt="renamed", reply="no")
+    assert status == 1 and re.search(r"1 rule will no longer apply:\s+the exception .*CVE-2021-44228", screen), screen
+    assert packhouse.on_terminal("package", "rename", package, "app2", prompt="renamed", reply="no")[0] == 0
+
+
 def test_dry_runs_change_nothing(cluster, packhouse, owner, user, package):
     org, admin = owner.org, cluster.env["PACKHOUSE_ADMIN_TOKEN"]
     before = packhouse("export", org, "--packages"), packhouse("sign-in", "show", PACKHOUSE_TOKEN=admin)
