@@ -62,7 +62,7 @@
 	"--user the delegations of this user (site administrators)\n"
 
 #define LOWER_OPTION "--lower replace a higher role, which otherwise stays\n"
-#define NODES_WAIT "--wait return when rebalancing has finished\n"
+#define NODES_WAIT   "--wait return when rebalancing has finished\n"
 
 COMMAND("login URL [--ca FILE] [--scope SCOPE]… [--web] [--with-token]",
 	"logs in through a browser, or with a token from standard input, and offers to "

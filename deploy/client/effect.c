@@ -195,7 +195,8 @@ static void reject_if_outdated(const struct change *changes, const json_t *effec
 					    : NULL;
 
 		if (json_is_true(member(now, "complete")) && !json_equal(now, shown))
-			fail("another client has just changed what this command would do; nothing "
+			fail("another client has just changed what this "
+			     "command would do; nothing "
 			     "was changed. Run it again to see the new effect");
 	}
 }
@@ -234,14 +235,15 @@ void confirm_effect(const struct change *changes, size_t count, enum asking aski
 			print_effect(effect, count > 1 ? changes[i].label : NULL, prints_text);
 	}
 	if (count > 1 && (always || takes_away))
-		(prints_text ? print_line : notice)(
-			"Each of these %zu changes was tried alone. Together they can take away more.",
-			count);
+		(prints_text ? print_line
+			     : notice)("Each of these %zu changes was tried alone. "
+				       "Together they can take away more.",
+				       count);
 	if (ends) {
 		json_t *result = subject != NULL ? owned(json_deep_copy(subject)) : pack("{}");
 
-		json_object_set(result, "effects",
-				effects); /* unless it is a list, or they are NULL */
+		/* This does nothing for a list, or without effects. */
+		json_object_set(result, "effects", effects);
 		show_result(result, "Nothing was changed.");
 		flush_output();
 		exit(0);

@@ -127,13 +127,12 @@ void group_unmap(void)
 		fail("the group %s is not mapped to %s; see `packhouse group list`", operand(0),
 		     or_else(operand(1), "this role"));
 	path = format("%s/%s", path, text_at(found, "id"));
-	show_result(
-		confirmed_request(
-			"DELETE", path, NULL, ASK_ALWAYS | NO_EFFECT, found,
-			"The users in the group %s (%s known) will lose the role %s that it grants.",
-			operand(0), text_at(found, "users_count"),
-			as_member_role(member(found, "role"))),
-		"deleted the mapping of the group %s", operand(0));
+	show_result(confirmed_request("DELETE", path, NULL, ASK_ALWAYS | NO_EFFECT, found,
+				      "The users in the group %s (%s known) will lose "
+				      "the role %s that it grants.",
+				      operand(0), text_at(found, "users_count"),
+				      as_member_role(member(found, "role"))),
+		    "deleted the mapping of the group %s", operand(0));
 }
 
 void group_dormant(void)

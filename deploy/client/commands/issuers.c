@@ -92,9 +92,9 @@ static json_t *change_issuer(const char *method, const json_t *body, const char 
 		method, issuer_path(), body, revocation != NULL ? ASK_ALWAYS : ASK_IF_LOSS,
 		issuer, "The issuer %s will be %s%s.", text_at(issuer, "issuer"),
 		or_else(revocation, "changed"),
-		revocation != NULL
-			? ", which revokes the tokens and sessions that were obtained through it"
-			: "");
+		revocation != NULL ? ", which revokes the tokens and sessions that "
+				     "were obtained through it"
+				   : "");
 }
 
 void issuer_set(void)

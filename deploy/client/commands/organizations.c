@@ -64,7 +64,8 @@ void org_set(void)
 	show_organization(confirmed_request(
 		"PATCH", org_path(operand(0)), changes, sso ? ASK_ON_TERMINAL : ASK_IF_LOSS,
 		NULL, "The settings of %s will be changed.%s", operand(0),
-		sso ? " It will reject members' tokens that are not authorized for single sign-on."
+		sso ? " It will reject members' tokens that are not "
+		      "authorized for single sign-on."
 		    : ""));
 }
 
@@ -183,12 +184,12 @@ void org_remove(void)
 {
 	const char *path = org_path(operand(0));
 
-	show_result(
-		confirmed_request(
-			"DELETE", with_force(path), NULL, ASK_ALWAYS, subject_at(path),
-			"The organization %s will be permanently deleted. " DELETED_ACCOUNT_FACTS,
-			operand(0)),
-		"deleted %s", operand(0));
+	show_result(confirmed_request("DELETE", with_force(path), NULL, ASK_ALWAYS,
+				      subject_at(path),
+				      "The organization %s will be "
+				      "permanently deleted. " DELETED_ACCOUNT_FACTS,
+				      operand(0)),
+		    "deleted %s", operand(0));
 }
 
 static const char *named_team(void)

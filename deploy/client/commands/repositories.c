@@ -306,7 +306,8 @@ void repo_accept(void)
 		pack("{ss ss ss* ss?}", "issuer", option("--issuer"), "kind", kind, "name",
 		     option("--name"), "id", id),
 		ASK_ON_TERMINAL | NO_EFFECT | OWN_DRY_RUN, NULL,
-		"This replaces the %s ID that the CI jobs of %s must have, and revokes the tokens of the former one.",
+		"This replaces the %s ID that the CI jobs of %s must have, and "
+		"revokes the tokens of the former one.",
 		kind, operand(0));
 
 	show_result(result, "%s the ID of the %s %s from %s to %s; revoked tokens: %s",

@@ -76,10 +76,10 @@ void org_limits(void)
 
 	org = json_object_size(changes) == 0
 		      ? get(path)
-		      : confirmed_request(
-				"PATCH", path, changes, ASK_ON_TERMINAL, NULL,
-				"The limits of %s will be changed, which can stop members' tokens.",
-				operand(0));
+		      : confirmed_request("PATCH", path, changes, ASK_ON_TERMINAL, NULL,
+					  "The limits of %s will be changed, which "
+					  "can stop members' tokens.",
+					  operand(0));
 	if (json_object_get(org, "max_sign_in_age") == NULL)
 		fail("only members of %s with the scope read:org can see its limits",
 		     operand(0));
