@@ -490,6 +490,7 @@ def test_commands_mark_blocked_images_and_lifting_resumes(packhouse, owner):
     assert "malware" in packhouse.error("tag", "rollback", name, "1", "--yes")
     assert packhouse.attempt("block", "add", f"{name}:1", *scope, "--reason", "again", "--yes").returncode != 0
     packhouse("block", "lift", other, *scope, "--yes")
+    assert f"{name}:1" in packhouse("block", "lift", *given, "--dry-run")
     packhouse("block", "lift", *given, "--yes")
     ok(owner.registry().manifest(name, bad), 200)
     assert "nothing was lifted" in packhouse.error("block", "lift", *given, "--yes")
@@ -566,7 +567,7 @@ def test_yes_blocks_before_the_preview_and_lifting_reads_one_page(cluster, packh
         login = {"PACKHOUSE_URL": proxy.url, "PACKHOUSE_TOKEN": owner.token}
         done = packhouse.attempt("block", "add", digest, "--reason", "malware", *scope, **login)
         packhouse("block", "lift", digest, *scope, **login)
-    assert proxy.changes == ["blocks", "preview", "preview", "preview", digest]
+    assert proxy.changes == ["blocks", "preview", "preview", "preview", digest, digest]  # its effect, and the lift
     assert "1 affected package so far; at least 1 more" in done.stderr
     assert len(json.loads(done.stdout)["packages"]) == 2
 

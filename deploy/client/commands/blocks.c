@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "deploy/client/commands/block_report.h"
+#include "deploy/client/effect.h"
 #include "deploy/client/handlers.h"
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
@@ -431,6 +432,7 @@ void block_lift(void)
 	const char *path = blocks_path();
 	/* The first page resolves the list. The others would only complete a count. */
 	json_t *preview = first_page(path, given_images()), *digests, *digest;
+	struct change *changes;
 	size_t i;
 
 	if (option("--json") == NULL)
@@ -438,16 +440,16 @@ void block_lift(void)
 	block_warn_about_list(preview);
 	stop_if_skipped(preview);
 	digests = listed_digests(preview);
+	changes = arena_alloc(invocation.arena, json_array_size(digests) * sizeof(*changes));
 	json_array_foreach(digests, i, digest)
-		rehearse("DELETE", format("%s/%s", path, as_text(digest)), NULL);
-	confirm(preview, "This lifts the blocks of %s for %s. The list covers %s%s.",
-		counted(json_array_size(digests), "digest"), scope_name(),
-		string_at(preview, "cursor") != NULL ? "at least " : "",
-		counted(block_total(member(preview, "packages"), "image_count"),
-			"stored image"));
+		changes[i] = (struct change){"DELETE", format("%s/%s", path, as_text(digest)),
+					     NULL, as_text(digest)};
+	confirm_effect(changes, json_array_size(digests), ASK_ALWAYS, preview,
+		       format("This lifts the blocks of %s for %s.",
+			      counted(json_array_size(digests), "digest"), scope_name()));
 	json_array_foreach(digests, i, digest) {
 		set_error_context(as_text(digest));
-		request("DELETE", format("%s/%s", path, as_text(digest)), NULL);
+		request("DELETE", changes[i].path, NULL);
 		report_deletion(format("lifted the block of %s", as_text(digest)));
 	}
 	if (option("--json") != NULL)
