@@ -188,8 +188,9 @@ BEGIN
 	RETURN cache IS NOT NULL;
 END $$;
 
--- Ends the delay of p_digest, or of the newest entry if it is NULL. The release lasts if upstream's tag moves on. That of
--- a digest that has not been seen yet applies only if the next lookup finds it. Returns 0 or an enum release_refusal.
+-- Ends the delay of p_digest, or of the newest entry if it is NULL. The release lasts if upstream's tag moves on.
+-- For a digest that has not been seen yet, it applies only if the next lookup finds that digest. Returns 0 or an enum
+-- release_refusal.
 CREATE OR REPLACE FUNCTION cache_tag_release(p_who actor, p_package bigint, p_tag text, p_digest text) RETURNS integer
 LANGUAGE plpgsql AS $$
 DECLARE
