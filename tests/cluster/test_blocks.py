@@ -490,7 +490,7 @@ def test_commands_mark_blocked_images_and_lifting_resumes(packhouse, owner):
     assert "malware" in packhouse.error("tag", "rollback", name, "1", "--yes")
     assert packhouse.attempt("block", "add", f"{name}:1", *scope, "--reason", "again", "--yes").returncode != 0
     packhouse("block", "lift", other, *scope, "--yes")
-    assert f"{name}:1" in packhouse("block", "lift", *given, "--dry-run")
+    assert f"{name}:2" in packhouse("block", "lift", *given, "--dry-run")
     packhouse("block", "lift", *given, "--yes")
     ok(owner.registry().manifest(name, bad), 200)
     assert "nothing was lifted" in packhouse.error("block", "lift", *given, "--yes")
