@@ -7,8 +7,9 @@ import pytest
 
 from harness.client import new_shell  # noqa: F401
 from harness.cluster import ROOT
+from harness.manifests import Package
 from harness.people import OWNER_SCOPES, Person, enroll, invalid, refused
-from harness.registry import manifest_of, ok
+from harness.registry import INDEX, manifest_of, ok
 from harness.retention import RULE, make_older, push_old_builds, run_rules
 from harness.run import wait_for
 
@@ -88,6 +89,20 @@ def test_requested_run_is_undone_in_all_packages(cluster):
     assert owner.undo(run) == {"images": [], "refused": [], "exempt_until": None, "dry_run": False, "cursor": None}
     deleted, = owner.get(f"{owner.package('api')}/versions?state=deleted")
     assert (deleted["deleted_by"]["login"], deleted["deleted_by_rule"]) == (owner.login, None)
+
+
+def test_undo_restores_platforms_and_signatures(cluster):
+    package, runs = Package(cluster), "user/retention/runs"
+    owner = package.owner
+    package.sign(package.put(INDEX, "v1", manifests=[package.image(), package.image("v1-arm64")]))
+    before = package.versions()
+    make_older(cluster, owner.login, 3)
+    owner.do("PUT", "user/retention", {"rules": [RULE]})
+    run = owner.do("POST", runs)
+    wait_for("the run has not finished", lambda: owner.get(runs)["runs"][0]["state"] == "finished")
+    assert len(package.versions()) == 1
+    assert len(owner.do("POST", f"{runs}/{run['id']}/restore", {})["images"]) == 2
+    assert package.versions() == before
 
 
 def test_undo_says_what_it_cannot_restore(cluster):
