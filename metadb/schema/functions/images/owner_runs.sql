@@ -30,13 +30,15 @@ END $$;
 
 -- When rules may delete an image again that is restored now. NULL if no rules apply to the package.
 CREATE OR REPLACE FUNCTION retention_exempt_until(p_package bigint) RETURNS timestamptz LANGUAGE sql STABLE AS $$
-	SELECT restore_exemption_end() FROM package p WHERE p.id = p_package AND retention_has_rules(p.namespace_id, p.id)
+	SELECT restore_exemption_end() FROM package p
+	WHERE p.id = p_package AND retention_has_rules(p.namespace_id, p.id)
 $$;
 
 -- Records a scheduled run, unless it exists. It replaces earlier ones that deleted nothing.
 CREATE OR REPLACE FUNCTION retention_run_open(p_account bigint, p_run text) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
-	INSERT INTO retention_run (account_id, id) SELECT p_account, p_run WHERE p_run IS NOT NULL ON CONFLICT DO NOTHING;
+	INSERT INTO retention_run (account_id, id) SELECT p_account, p_run WHERE p_run IS NOT NULL
+	ON CONFLICT DO NOTHING;
 	IF FOUND THEN
 		DELETE FROM retention_run r WHERE r.account_id = p_account AND r.id <> p_run AND r.images = 0
 		AND r.requested_by IS NULL;
@@ -79,7 +81,8 @@ BEGIN
 		DELETE FROM retention_run_image i
 		WHERE (i.account_id, i.run, i.package_id, i.manifest_id) = (owner, m.run, p_package, m.id);
 		IF FOUND THEN
-			UPDATE retention_run r SET restored = r.restored + 1 WHERE r.account_id = owner AND r.id = m.run;
+			UPDATE retention_run r SET restored = r.restored + 1
+			WHERE r.account_id = owner AND r.id = m.run;
 		END IF;
 	END LOOP;
 END $$;
