@@ -123,7 +123,7 @@ export function changeDialog(title, content, action, change, options = {}) {
 			const found = await examine(load);
 			if (edit !== edits) return;
 			show(...found);
-			if (!form.querySelector(":focus:is(input, select)")) (name ? typed : button.previousSibling).focus();
+			if (!form.querySelector(":focus:is(input, select)")) (name ? typed : button.previousSibling).focus({preventScroll: true});
 		} catch (error) {
 			if (edit !== edits) return;
 			show(null, typeof change === "function" ? texts.review : action);

@@ -1,7 +1,7 @@
 // The dialog that creates or edits a remote. It is loaded on demand.
 import {
-	api, ApiError, choice, el, field, fieldError, fill, formatDuration, normalizeDuration, notice, session,
-	showDialog, showErrors, splitList, t, whileBusy,
+	api, ApiError, choice, el, field, fieldError, fill, formatDuration, normalizeDuration, notice, sendChange,
+	session, showDialog, showErrors, splitList, t, whileBusy,
 } from "./core.js";
 import {teamSlug} from "./organization";
 import {stateName} from "./remote";
@@ -208,7 +208,8 @@ export async function editRemote(path, mode, old) {
 	/** @param {string} address @param {Record<string, any>} body */
 	const send = async (address, body) => {
 		body.team &&= await teamSlug(body.team, old?.owner.login);
-		return call(address, {method: old ? "PATCH" : "POST", body}).catch(error => {
+		const sent = old ? sendChange(texts.edit[mode], {method: "PATCH", path: address, body}, {call}) : call(address, {method: "POST", body});
+		return sent.catch(error => {
 			const {field: name = ""} = error.errors[0] ?? {};
 			if (advanced.contains(inputs[name] ?? null)) advanced.open = true;
 			throw error.code === "remote_needs_https" ? fieldError(name, privateWhy) : error;

@@ -181,13 +181,30 @@ const rare = {
 	async "renames show what ends, in Chinese on a phone, also under a former name"() {
 		await rest("POST", `${PACKAGES}/app/rename`, {name: "app2"});
 		await rest("POST", `orgs/${org}/package-roles`, {robot: `${org}+ci`, role: "write", pattern: "app*"});
+		const [{name: digest}] = await rest("GET", `${PACKAGES}/app2/versions`);
+		const exceptions = [{digest, packages: ["app*"], reason: "needed"}];
+		await rest("PUT", `orgs/${org}/policy`, {mode: "audit", workflows: [{repository: "linked"}], exceptions});
 		await open(async page => {
 			await go(page, `/${PACKAGES}/app/settings`);
 			await page.click("#name button.danger");
 			await page.fill("#new-name", "moved");
 			includes(await review(page), `${org}+ci 失去在 ${org}/`);
+			includes(await words(page, "[data-kind=rules_ended]"), "策略例外");
+			assert.equal((await rest("GET", `${PACKAGES}/app`)).name, "app2");
 			assert.deepEqual(await layoutFaults(page), []);
 		}, {login, refused, locale: "zh-CN", viewport: {width: 360, height: 760}});
+	},
+
+	async "renaming an organization shows its effect before anything is renamed"() {
+		await open(async page => {
+			await go(page, `/admin/organizations?q=${org}-other`);
+			await page.click("tbody summary");
+			await page.click("tbody >> text=Rename…");
+			await page.fill("#new-login", `${org}-new`);
+			await page.dblclick(SUBMIT);
+			includes(await words(page, ".effect"), "found no change");
+			assert.equal((await rest("GET", `orgs/${org}-other`)).login, `${org}-other`);
+		}, {login});
 	},
 };
 
