@@ -281,9 +281,10 @@ static const char *denial(struct request *rq, enum verdict verdict,
 		return arena_printf(
 			rq->arena,
 			"requested access to the resource is denied: workflows cannot create "
-			"packages in %s, because its setting Package creation is Owners only. An "
-			"owner can push the first version and give this repository the write role "
-			"(Manage Actions access), or run `packhouse org set %s --members-create on`",
+			"packages in %s, because its setting Package creation is Owners "
+			"only. An owner can push the first version and give this repository "
+			"the write role (Manage Actions access), or run "
+			"`packhouse org set %s --members-create on`",
 			rq->repo.namespace, rq->repo.namespace);
 	if (c->found.caller.kind == TOKEN_ROBOT && c->access->action == ACTION_PUSH)
 		return arena_printf(

@@ -13,8 +13,8 @@ static int redirect(struct request *rq, const char *path)
 	/* A client that follows the redirect of a dry run must not make the change. */
 	const char *marker = rq->reports_effect ? "/effect" : rq->dry_run ? "/dry-run" : "";
 	const int root = strlen("/api/v3");
-	const char *text, *url = arena_printf(rq->arena, "%s%.*s%s%s", request_base_url(rq), root,
-					      path, marker, path + root);
+	const char *text, *url = arena_printf(rq->arena, "%s%.*s%s%s", request_base_url(rq),
+					      root, path, marker, path + root);
 	int status = reads ? 301 : 307;
 	struct slice old, query;
 

@@ -201,7 +201,8 @@ static int await_dry_run(struct request *rq)
 		return rq->match.route->handler(rq);
 	if (!has_flag(rq, rq->reports_effect ? HAS_EFFECT : HAS_DRY_RUN))
 		return reply_api_error(rq, 400, "This operation %s. Nothing was changed",
-				       rq->reports_effect ? "reports no effect" : "has no dry run");
+				       rq->reports_effect ? "reports no effect"
+							  : "has no dry run");
 	if (rq->reports_effect)
 		return await_dispatch_effect(rq);
 	task_caller()->dry_run = true;
@@ -217,7 +218,7 @@ static void await_serve(struct request *rq)
 	task_caller()->hot_path = true; /* the statements of authorization are short, too */
 	task_caller()->waits_for_database = true;
 	task_caller()->may_use_standby = may_use_standby(rq);
-	rq->inspects_config = 
+	rq->inspects_config =
 		rq->api_kind == API_REST && has_flag(rq, READS_CONFIG) && !rq->reports_effect;
 	if (cors_preflight(rq)) {
 		say_allowed(rq);

@@ -155,9 +155,10 @@ static int await_explain_missing(struct request *rq, struct workload *w,
 	else if (rc == 0)
 		w->why = arena_printf(
 			a,
-			"the matching rule selects the repository %s/%s, which was transferred in "
-			"this registry, or was renamed and is not known by this token's IDs; a "
-			"site administrator can enter its current name in Set up CI or in the "
+			"the matching rule selects the repository %s/%s, which was transferred "
+			"in this registry, or was renamed and is not known by this token's "
+			"IDs; a site administrator can enter its current name in Set up CI or "
+			"in the "
 			"rule, and a different repository needs `packhouse repo add`",
 			g->owner, g->repository);
 	else

@@ -64,7 +64,7 @@ struct request {
 	enum api_kind api_kind;
 	struct uri_query query;
 	struct route_match match;
-	bool dry_run;		     /* the path began with /api/v3/dry-run/ or /api/v3/effect/ */
+	bool dry_run;		     /* its path has the marker dry-run/ or effect/ */
 	bool reports_effect;	     /* it was the latter */
 	const char *base_url;	     /* the result of request_base_url(), once it was called */
 	struct repository_name repo; /* with a {name} or a {package_name} in the pattern */

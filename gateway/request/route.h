@@ -117,8 +117,8 @@ enum route_flag {
 	 * accounts (metadb/README.md). */
 	REVOKES = 1 << 7,
 	/* Also served below /api/v3/effect/, in a sandbox. The handler must meet the conditions
-	 * of CHANGES_CONFIG. What it changes must be among the facts of
-	 * metadb/schema/functions/identity/effects.sql, or the effect would wrongly be empty. */
+	 * of CHANGES_CONFIG. What it changes must be among the facts of effect_facts.sql, or
+	 * the effect would wrongly be empty. */
 	HAS_EFFECT = 1 << 8,
 };
 

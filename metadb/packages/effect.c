@@ -8,10 +8,10 @@ int await_effect_before(struct effect *e)
 {
 	int rc = await_db_text(
 		e->db, e->arena,
-		DB_WRITE(
-			"SELECT effect_scope($1, $2, $3, $4, $5, $6, $7::jsonb, $8::jsonb)::text",
-			e->caller_id, e->token_id, db_id(e->site_admin ? 0 : e->caller_id),
-			e->reads_packages, e->package_id, e->route, e->names, e->body),
+		DB_WRITE("SELECT effect_scope($1, $2, $3, $4, $5, $6, $7::jsonb, "
+			 "$8::jsonb)::text",
+			 e->caller_id, e->token_id, db_id(e->site_admin ? 0 : e->caller_id),
+			 e->reads_packages, e->package_id, e->route, e->names, e->body),
 		&e->scope);
 
 	if (rc < 0)
