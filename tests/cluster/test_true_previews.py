@@ -5,7 +5,7 @@ import json
 import pytest
 
 from harness.client import new_shell  # noqa: F401
-from harness.registry import digest_of, manifest_of, ok
+from harness.registry import digest_of, ok
 from harness.reports import Organization
 from harness.run import wait_for
 
@@ -77,9 +77,5 @@ def test_deletion_by_id_keeps_the_last_tagged_version_of_any_kind(org):
         result = org.owner.do("POST", f"{org.package('app')}/versions/delete", {"ids": ids, **more})
         return [one["tags"] for one in result["deleted"]], [(one["tags"], one["reason"]) for one in result["refused"]]
     assert delete(dry_run=True) == ([["1"]], [(["2"], "last_tagged")])
-    registry, name = org.owner.registry(), f"{org.login}/app"
-    registry.push_blob(name, b"{}")
-    artifact = json.loads(manifest_of(b"{}", [b"{}"]))
-    artifact["config"]["mediaType"] = "application/vnd.example.notes"
-    ok(registry.put_manifest(name, "notes", json.dumps(artifact).encode()), 201)
+    org.push("app", "next-arm64", architecture="arm64")  # a selection by conditions would not count it
     assert delete(dry_run=True) == delete() == ([["2"], ["1"]], [])
