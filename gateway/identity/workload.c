@@ -158,8 +158,7 @@ static int await_explain_missing(struct request *rq, struct workload *w,
 			"the matching rule selects the repository %s/%s, which was transferred "
 			"in this registry, or was renamed and is not known by this token's "
 			"IDs; a site administrator can enter its current name in Set up CI or "
-			"in the "
-			"rule, and a different repository needs `packhouse repo add`",
+			"in the rule, and a different repository needs `packhouse repo add`",
 			g->owner, g->repository);
 	else
 		w->why = describe_missing(
