@@ -236,8 +236,8 @@
 
 #define ROUTES_GROUP_MAPPINGS(P, RIGHT) \
 	ROUTE(GET,    P "/group-mappings",                RIGHT,      api_group_mapping_list, READS_CONFIG | AUDITORS) \
-	ROUTE(POST,   P "/group-mappings",                RIGHT,           api_group_mapping_set, CHANGES_CONFIG | HAS_DRY_RUN) \
-	ROUTE(DELETE, P "/group-mappings/{id}",           RIGHT, api_group_mapping_delete, CHANGES_CONFIG | HAS_DRY_RUN | REVOKES)
+	ROUTE(POST,   P "/group-mappings",                RIGHT,           api_group_mapping_set, CHANGES_CONFIG | HAS_DRY_RUN | HAS_EFFECT) \
+	ROUTE(DELETE, P "/group-mappings/{id}",           RIGHT, api_group_mapping_delete, CHANGES_CONFIG | HAS_DRY_RUN | REVOKES | HAS_EFFECT)
 
 #define ROUTES_DELEGATIONS(P, RIGHT) \
 	ROUTE(GET,    P "/delegations",                   RIGHT,           api_delegation_list, AUDITORS) \

@@ -151,6 +151,8 @@ def test_groups_grant_the_two_site_roles_independently(site, packhouse):
     browser = site.sign_in("mapped", groups=["audit"])
     site.call("DELETE", "users/mapped/auditor?direct=true")
     assert "user.auditor_add" in ok(browser.call("GET", "admin/audit-log"), 200).text
+    effect = packhouse("group", "unmap", "audit", "--auditor", "--dry-run", **site.environment())
+    assert "the user mapped on the site: from auditor to no role" in effect
     packhouse("group", "unmap", "audit", "--auditor", "--yes", **site.environment())
     ok(browser.call("GET", "admin/audit-log"), 403)
 

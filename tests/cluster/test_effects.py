@@ -23,12 +23,12 @@ EXEMPT = {
     "concerns passwords and sessions, not roles":
         r"password-\S+|two-factor-\S+|recovery-codes|sessions?-end\S*|sign-out",
     "depends on what an identity provider says, or on each token's authorization":
-        r"issuer-sign-in\S*|directory-delete|github-disconnect|identity-unlink|(site-)?mapping-delete|sso-de\S+"
+        r"issuer-sign-in\S*|directory-delete|github-disconnect|identity-unlink|sso-de\S+"
         r"|sign-in-policy",
     "limits only what can be created later": r"(org|robot)-restrict",
     "concerns names that only an upstream registry knows": r"mirror-delete",
     "has an effect, but takes nothing away on this site":
-        r"(org|repo|user)-rename|signer-delete|tag-immutable|cache-delete",
+        r"(org|repo|user)-rename|signer-delete|tag-immutable|cache-delete|(site-)?mapping-delete",
 }
 
 

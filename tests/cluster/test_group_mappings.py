@@ -307,7 +307,7 @@ def test_client_commands(cluster, company, packhouse):
     assert "devs" in packhouse.error("group", "map", "a b", f"{team}s", issuer)
     assert "is not mapped" in packhouse.error("group", "unmap", "A B", org, "--yes")
     assert "either ORG" in packhouse.error("group", "map", "a b")
-    packhouse("group", "unmap", "a b", team, "--dry-run")
+    assert "in the team dev: from member to no role" in packhouse("group", "unmap", "a b", team, "--dry-run")
     packhouse("group", "unmap", "a b", org, "--yes")
     assert [one["team"] for one in packhouse.json("group", "list", team)] == ["dev"]
     assert company.role() == ("member", True, None)

@@ -107,7 +107,7 @@ void group_map(void)
 			"POST", mappings_path(target),
 			pack("{ss ss ss* ss*}", "issuer", issuer, "group", operand(0), "team",
 			     target.name, "role", equal(role, "owner") ? "admin" : role),
-			(lowers ? ASK_ON_TERMINAL : ASK_IF_LOSS) | NO_EFFECT, NULL,
+			lowers ? ASK_ON_TERMINAL : ASK_IF_LOSS, NULL,
 			"The group %s will be mapped to %s%s.", operand(0),
 			or_else(operand(1), "the site"), lowers ? " with a lower role" : "");
 	show_result(mapping,
@@ -127,11 +127,9 @@ void group_unmap(void)
 		fail("the group %s is not mapped to %s; see `packhouse group list`", operand(0),
 		     or_else(operand(1), "this role"));
 	path = format("%s/%s", path, text_at(found, "id"));
-	show_result(confirmed_request("DELETE", path, NULL, ASK_ALWAYS | NO_EFFECT, found,
-				      "The users in the group %s (%s known) will lose "
-				      "the role %s that it grants.",
-				      operand(0), text_at(found, "users_count"),
-				      as_member_role(member(found, "role"))),
+	show_result(confirmed_request("DELETE", path, NULL, ASK_ALWAYS, found,
+				      "The group %s will no longer grant the role %s.",
+				      operand(0), as_member_role(member(found, "role"))),
 		    "deleted the mapping of the group %s", operand(0));
 }
 

@@ -1,5 +1,5 @@
 // The list of group mappings, shared by the pages of an organization and of the site.
-import {ago, choice, confirmDialog, count, el, field, icon, providersOf, session, showDialog, t, table} from "./core.js";
+import {ago, changeDialog, choice, confirmDialog, count, el, field, icon, providersOf, session, showDialog, t, table} from "./core.js";
 import {pages, teamField, teamSlug} from "./organization";
 import {texts} from "../text/group_mapping";
 
@@ -48,7 +48,7 @@ async function addMapping(place) {
 /** @param {Api.GroupMapping} mapping @param {Place} place */
 function mappingRow({id, issuer, group, team, team_name, role, users_count}, place) {
 	const remove = () =>
-		confirmDialog(texts.removeTitle(group), texts.removeWhy, t.remove, () => place.call(`${pathOf(place)}/${id}`, {method: "DELETE"}))
+		changeDialog(texts.removeTitle(group), null, t.remove, {method: "DELETE", path: `${pathOf(place)}/${id}`}, {call: place.call})
 			.then(() => location.reload()); // the viewer's own role may have come from it
 	return el(
 		"tr",

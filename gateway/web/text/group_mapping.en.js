@@ -16,7 +16,6 @@ export const texts = {
 	none: "No groups are mapped",
 	onlyTeam: (/** @type {string} */ team) => `Only the mappings of the team ${team} are shown.`,
 	removeTitle: (/** @type {string} */ group) => `Remove this mapping of ${group}?`,
-	removeWhy: "Users lose the roles that they had only through this mapping. This may include you.",
 	dormant: "Dormant grants",
 	aboutDormant: "These roles of former members give no access. They return if the user becomes a member again.",
 	moreDormant: "To list all of them, run ",

@@ -16,7 +16,6 @@ export const texts = {
 	none: "尚未映射任何用户组",
 	onlyTeam: (/** @type {string} */ team) => `仅显示团队 ${team} 的映射。`,
 	removeTitle: (/** @type {string} */ group) => `移除 ${group} 的这个映射？`,
-	removeWhy: "用户将失去仅通过此映射获得的角色，其中可能包括您自己。",
 	dormant: "休眠的授权",
 	aboutDormant: "前成员的这些角色不提供任何访问权限。用户重新成为成员后，这些角色会恢复。",
 	moreDormant: "要列出全部授权，请运行 ",

@@ -28,6 +28,7 @@ $$;
 CREATE OR REPLACE FUNCTION effect_role_facts(p_scope jsonb, o account) RETURNS SETOF jsonb LANGUAGE plpgsql STABLE AS $$
 DECLARE
 	s record := effect_scope_row(p_scope);
+	mapping boolean := s.route LIKE '%/group-mappings%';
 	repo text := (SELECT o.login || '/' || r.name FROM repository r
 		WHERE r.id = s.repository AND is_live(r.deleted_at));
 BEGIN
@@ -43,7 +44,7 @@ BEGIN
 		SELECT m.account_id, NULL, m.role, 'team', l.id::text, l.slug, ('{member,maintainer}'::text[])[m.role]
 		FROM team l JOIN team_member m ON m.team_id = l.id AND m.account_id = coalesce(s.account, m.account_id)
 		WHERE l.organization_id = o.id
-		AND (l.id = ANY (s.teams) OR s.account = s.caller OR s.owns AND s.account IS NOT NULL)
+		AND (l.id = ANY (s.teams) OR s.account = s.caller OR s.owns AND s.account IS NOT NULL OR mapping)
 		UNION ALL
 		SELECT r.robot_id, r.team_id, r.role, 'pattern', r.id::text, o.login || '/' || r.pattern,
 			role_word(r.role)
@@ -57,8 +58,10 @@ BEGIN
 			WHERE l.repository_id = s.repository AND (s.owns OR l.team_id = ANY (s.teams))
 		) h (account_id, team_id, role) WHERE repo IS NOT NULL AND h.role > :REPOSITORY_NONE
 		UNION ALL
-		SELECT o.id, NULL, 1, 'site', w.word, NULL, w.word
-		FROM (SELECT 'admin' WHERE o.site_admin UNION ALL SELECT 'auditor' WHERE o.auditor) w (word)
+		SELECT w.id, NULL, 1, 'site', w.word, NULL, w.word
+		FROM (SELECT l.id, 'admin' FROM account l WHERE l.site_admin AND l.deleted_at IS NULL
+			UNION ALL SELECT l.id, 'auditor' FROM account l WHERE l.auditor) w (id, word)
+		WHERE w.id = o.id OR mapping AND o.id IS NULL
 	) g (account_id, team_id, rank, target_type, id, target, role)
 	LEFT JOIN account a ON a.id = g.account_id AND is_live(a.deleted_at) LEFT JOIN team t ON t.id = g.team_id
 	WHERE coalesce(a.id, t.id) IS NOT NULL;
@@ -102,10 +105,11 @@ DECLARE
 			AND r.id > l.id AND r.public_id = coalesce(l.public_id, l.id)), l.id)
 		FROM repository l WHERE l.id = s.repository);
 BEGIN
-	RETURN QUERY SELECT effect_fact('object', 'hook ' || h.id, 1, 'webhook', h.id::text) FROM hook h
+	RETURN QUERY SELECT effect_fact('object', 'hook ' || h.id, 1, 'webhook', format('%s (%s)', h.id, h.receiver))
+	FROM hook h
 	WHERE s.route LIKE '%/hooks/%' AND (h.package_id = s.package
 		OR s.package = 0 AND h.package_id IS NULL AND coalesce(h.account_id, 0) = coalesce(s.home, 0));
-	IF s.package <> 0 OR o.id IS NULL AND s.route NOT LIKE '%/admin/issuers/%' THEN
+	IF s.package <> 0 OR o.id IS NULL AND s.route !~ '/admin/(issuers|group-mappings)' THEN
 		RETURN;
 	END IF;
 	RETURN QUERY SELECT effect_fact('object', x.type || ' ' || x.id, 1, x.type, x.name) FROM (
@@ -121,7 +125,8 @@ BEGIN
 	UNION ALL SELECT effect_fact('login', concat_ws(' ', l.issuer, l.type,
 			CASE l.type WHEN 'robot' THEN l.account_id::text ELSE l.name END),
 		1, l.type, l.name, 'issuer', l.issuer)
-	FROM ci_logins(CASE WHEN repo IS NULL THEN o.id END, repo) l WHERE s.owns OR repo IS NOT NULL
+	FROM ci_logins(CASE WHEN repo IS NULL THEN o.id END, repo) l
+	WHERE (s.owns OR repo IS NOT NULL) AND s.route NOT LIKE '%/group-mappings%'
 	UNION ALL SELECT * FROM effect_token_facts(p_scope, o)
 	UNION ALL SELECT * FROM effect_role_facts(p_scope, o);
 END $$;
