@@ -36,6 +36,8 @@ static const char *noun_phrase(const char *type, const char *name)
 		{"versions", "versions of"},
 		{"token_limit", "the limit of the token"},
 		{"retention", "the retention rule"},
+		{"exemption", "the policy's exemption for"},
+		{"creation", "the creation of packages by"},
 		{"immutable_tags", "the immutable tags"},
 		{},
 	};
@@ -75,9 +77,11 @@ static const char *describe_entry(const char *kind, const json_t *entry)
 static void describe_section(json_t *lines, const json_t *section, bool complete)
 {
 	static const char *const nouns[][2] = {
-		{"access_lost", "role"}, {"access_gained", "role"}, {"tags_stopped", "tag"},
-		{"tags_served", "tag"},	 {"tags_moved", "tag"},	    {"logins_stopped", "login"},
-		{"rules_ended", "rule"}, {"rules_started", "rule"}, {},
+		{"access_lost", "role"},    {"access_gained", "role"},
+		{"tags_stopped", "tag"},    {"tags_served", "tag"},
+		{"tags_moved", "tag"},	    {"logins_stopped", "login"},
+		{"rules_ended", "rule"},    {"rules_started", "rule"},
+		{"pushes_stopped", "name"}, {},
 	};
 	static const char *const verbs[][2] = {
 		{"access_lost", "be lost or lowered"},
@@ -86,6 +90,7 @@ static void describe_section(json_t *lines, const json_t *section, bool complete
 		{"tags_served", "start to be served"},
 		{"tags_moved", "point to another image"},
 		{"logins_stopped", "stop working"},
+		{"pushes_stopped", "no longer accept pushes"},
 		{"deleted", "be deleted"},
 		{"rules_ended", "no longer apply"},
 		{"rules_started", "start to apply"},

@@ -105,6 +105,7 @@ def test_events_are_found_by_the_displayed_words(org, server):
         assert [entry["variant"] for entry in org.log(phrase)] == ["off"], phrase
     for phrase in "gave", "的所有者", f"role=owner account={member}":
         assert [entry["data"]["role"] for entry in org.log(f"{phrase} {member}")] == ["owner"], phrase
+    assert len(org.log(f"{org.owner.login} gave {member} the owner role " * 2)) == 1  # a long pasted sentence
     assert org.actions("webhook") == ["hook.create", "hook.delete"]
     assert org.actions("webhook -added") == org.actions("webhook -添加") == ["hook.delete"]
     assert org.log("role=member") == org.log("grantee") == []

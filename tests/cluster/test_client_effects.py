@@ -94,7 +94,8 @@ def test_a_rename_asks_before_it_ends_an_exception(packhouse, owner, package):
     packhouse("policy", "set", owner.org, "--file", "-", stdin=json.dumps({"mode": "audit", "exceptions": [exception]}))
     status, screen = packhouse.on_terminal("package", "rename", package, "new", prompt="renamed", reply="no")
     assert status == 1 and re.search(r"1 rule will no longer apply:\s+the exception .*CVE-2021-44228", screen), screen
-    assert packhouse.on_terminal("package", "rename", package, "app2", prompt="renamed", reply="no")[0] == 0
+    status, screen = packhouse.on_terminal("package", "rename", package, "app2", prompt="renamed", reply="yes")
+    assert status == 0 and "1 name will no longer accept pushes" in screen and "exception" not in screen, screen
 
 
 def test_dry_runs_change_nothing(cluster, packhouse, owner, user, package):

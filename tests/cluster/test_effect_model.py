@@ -154,6 +154,13 @@ def compare(world, effect, before, after):
     logins = {one["name"] for one in entries["logins_stopped"] if one["type"] == "workflow"}
     assert logins == before.logins - after.logins
 
+    renamed = {name for (kind, name), number in before.names.items() if kind in ("package", "organization")
+               and (kind, name) not in after.names and number in {its for key, its in after.names.items()
+                                                                  if key[0] == kind}}
+    assert {one["name"] for one in entries["pushes_stopped"]} == {
+        name for name in renamed if name.rpartition("/")[0] not in renamed}
+    assert all(role_of(world.owner.registry(), name) < 2 for name in renamed & world.pulled)
+
     names, reported, open_to = before.names | after.names, {}, {}
     for one in entries["access_lost"] + entries["access_gained"]:
         if one["target_type"] == "package":

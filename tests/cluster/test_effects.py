@@ -8,7 +8,7 @@ import re
 import pytest
 
 from harness.pair_runner import Runner
-from harness.pair_table import APP, ORG, REQUESTS, gives
+from harness.pair_table import APP, ORG, REQUESTS, TOKEN, gives
 from harness.registry import ok
 
 # {reason: expression for the names of REQUESTS} for those that take something away, but report no effect of it.
@@ -25,10 +25,9 @@ EXEMPT = {
     "depends on what an identity provider says, or on each token's authorization":
         r"issuer-sign-in\S*|directory-delete|github-disconnect|identity-unlink|sso-de\S+"
         r"|sign-in-policy",
-    "limits only what can be created later": r"(org|robot)-restrict",
     "concerns names that only an upstream registry knows": r"mirror-delete",
     "has an effect, but takes nothing away on this site":
-        r"(org|repo|user)-rename|signer-delete|tag-immutable|cache-delete|(site-)?mapping-delete",
+        r"repo-rename|(signer|remote)-delete|tag-immutable|(site-)?mapping-delete",
 }
 
 
@@ -89,6 +88,23 @@ def test_the_callers_own_loss_comes_first(site):
     assert lines(effect) == {"access_lost user manager acme/app admin"}
     assert effect_of(site, "owner", f"DELETE {APP}")["sections"][1]["entries"][0]["name"] == "owner"
     assert not effect_of(site, "manager", f"PUT {APP}/access/users/writer", {"role": "admin"})["takes_away"]
+
+
+def test_a_setting_that_stops_applying_is_a_loss(site):
+    exception = {"vulnerability": "CVE-2021-44228", "packages": ["app"], "reason": "not reachable"}
+    policy = {"mode": "audit", "packages": ["lib", "new"], "exceptions": [exception]}
+    site.do("owner", f"PUT {ORG}/policy", {**policy, "exempt": ["acme+ci"]})
+    site.do("manager", "POST user/tokens", {**TOKEN, "note": "ours", "limits": [{"namespace": "acme"}]})
+    for line, *request in (
+            ("rules_ended exemption acme+ci acme/lib", "owner", f"PUT {ORG}/policy", policy),
+            ("rules_ended exemption acme+ci acme/lib", "owner", f"DELETE {ORG}/robots/ci"),
+            ("rules_ended exception CVE-2021-44228 acme/app", "owner", f"POST {APP}/rename", {"name": "new"}),
+            ("pushes_stopped package acme/app", "owner", f"POST {APP}/rename", {"name": "app2"}),
+            ("rules_ended token_limit ours acme/app", "manager", f"POST {APP}/transfer", {"new_owner": "other"}),
+            ("rules_ended creation acme", "owner", f"PATCH {ORG}", {"members_can_create_packages": False}),
+            (f"rules_ended remote {site['url']}", "root", "PATCH orgs/hub/remotes/{hub}", {"active": False})):
+        assert line in lines(effect_of(site, *request))
+    assert not any(line.startswith("pushes") for line in lines(effect_of(site, "staff", "DELETE admin/users/writer")))
 
 
 def test_it_reveals_only_what_the_caller_can_see(site):

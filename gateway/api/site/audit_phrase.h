@@ -17,7 +17,7 @@
 #include "proto/base/err.h"
 
 #define AUDIT_PHRASE_MAX 1024 /* bytes */
-#define AUDIT_TERMS_MAX	 10   /* words and exclusions */
+#define AUDIT_TERMS_MAX	 32   /* words and exclusions */
 
 struct audit_phrase {
 	const char *actor;  /* NULL: not given, like those below */

@@ -72,12 +72,20 @@ export function changeDialog(title, content, action, change, options = {}) {
 		nameField = el("fieldset", null, field(t.typeName(name ?? ""), typed));
 	/** @type {Change | null} the request whose effect is shown */
 	let reviewed = null;
+	/** @type {Effect | undefined} */
+	let shown;
 	let edits = 0;
 
 	const send = async () => {
 		if (name && typed.value.trim() !== name) throw fieldError("confirm", t.wrongName);
 		const {path, ...request} = /** @type {Change} */ (reviewed);
 		try {
+			// The dialog may have been open for any time.
+			const now = shown?.complete ? await loadEffect({path, ...request}, call) : null;
+			if (now?.complete && JSON.stringify(now) !== JSON.stringify(shown)) {
+				await review();
+				throw fieldError("", texts.outdated);
+			}
 			return await call(path, request);
 		} catch (error) {
 			if (!isForcible(error)) throw error;
@@ -91,9 +99,10 @@ export function changeDialog(title, content, action, change, options = {}) {
 		button = form.querySelector(".actions [type=submit]"),
 		wrong = form.querySelector(":scope > .wrong");
 
-	/** @param {Change | null} request @param {string} label of the button @param {Child} [view] */
-	function show(request, label, view) {
+	/** @param {Change | null} request @param {string} label of the button @param {Child} [view] @param {Effect} [effect] */
+	function show(request, label, view, effect) {
 		reviewed = request;
+		shown = effect;
 		nameField.hidden = nameField.disabled = request === null;
 		button.disabled = request === null && label !== texts.review;
 		fill(button, label);
@@ -106,12 +115,14 @@ export function changeDialog(title, content, action, change, options = {}) {
 	async function examine(load) {
 		const request = typeof change === "function" ? await change() : change;
 		try {
-			return /** @type {const} */ ([request, action, await effectView(await load(request))]);
+			const effect = await load(request);
+			return /** @type {const} */ ([request, action, await effectView(effect), effect]);
 		} catch (error) {
 			if (!isForcible(error)) throw error;
-			const view = await effectView(await loadEffect(forced(request), call));
+			const effect = await loadEffect(forced(request), call);
 			const warning = notice("danger", /** @type {ApiError} */ (error).message);
-			return /** @type {const} */ ([forced(request), t.deleteAnyway, el("div", {class: "tidy"}, warning, view)]);
+			const view = el("div", {class: "tidy"}, warning, await effectView(effect));
+			return /** @type {const} */ ([forced(request), t.deleteAnyway, view, effect]);
 		}
 	}
 

@@ -1,7 +1,7 @@
 // /organizations/ORG/settings/robots: lists an organization's robots. With ?robot=NAME, shows its tokens and roles.
 import {
-	ago, api, card, changeDialog, dangerZone, el, errorFromResponse, field, icon, savedChoice, settingRow, showDialog, t,
-	table,
+	ago, api, card, changeDialog, dangerZone, el, errorFromResponse, field, icon, savedChoice, sendChange, settingRow,
+	showDialog, t, table,
 } from "./core.js";
 import {allPages} from "./paging";
 import {numbered, org, organizationPage, pages} from "./organization";
@@ -24,7 +24,7 @@ function packageCreationChoice(robot) {
 		texts.makesOf(robot.login),
 		Object.entries(texts.makesChoices),
 		String(robot.may_create_packages),
-		value => api(own, {method: "PATCH", body: {may_create_packages: value === "true"}}),
+		value => sendChange(texts.makes, {method: "PATCH", path: own, body: {may_create_packages: value === "true"}}),
 	);
 	return card(t.settings, settingRow(texts.makes, texts.makesWhy, choices));
 }

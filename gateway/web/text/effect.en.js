@@ -39,6 +39,8 @@ function deletedSentence({type, name, before}) {
 
 const RULES = words({
 	exception: "Policy exception",
+	exemption: "Policy exemption for",
+	creation: "Package creation by",
 	policy: "Pull policy",
 	token_limit: "Token restriction",
 	hold: "Hold",
@@ -73,12 +75,14 @@ export const texts = {
 			({name, before, after}) => `${name} moves from ${short(before)} to ${short(after)}.`,
 		],
 		logins_stopped: [heading("login stops working", "logins stop working"), loginSentence],
+		pushes_stopped: [heading("name no longer accepts pushes", "names no longer accept pushes"), ({name}) => name],
 		deleted: [heading("item is deleted", "items are deleted"), deletedSentence],
 		rules_ended: [heading("rule no longer applies", "rules no longer apply"), ruleSentence],
 		rules_started: [heading("rule starts to apply", "rules start to apply"), ruleSentence],
 	},
 	atLeast: "At least ",
 	showMore: "Show more",
+	outdated: "Someone has just changed what this would do. Nothing was changed; review the new effect.",
 	review: "Review effect",
 	computing: "Computing the effect…",
 	nothing: "The registry found no change to roles, tags or logins.",

@@ -49,6 +49,8 @@ function deletedSentence({type, name, before}) {
 
 const RULES = words({
 	exception: "策略例外",
+	exemption: "策略豁免",
+	creation: "允许创建软件包",
 	policy: "拉取策略",
 	token_limit: "令牌限制",
 	hold: "锁定",
@@ -79,12 +81,14 @@ export const texts = {
 			({name, before, after}) => `${name} 从 ${short(before)} 移到 ${short(after)}。`,
 		],
 		logins_stopped: [heading("种登录方式将失效"), loginSentence],
+		pushes_stopped: [heading("个名称将不再接受推送"), ({name}) => name],
 		deleted: [heading("项内容将被删除"), deletedSentence],
 		rules_ended: [heading("条规则将不再适用"), ruleSentence],
 		rules_started: [heading("条规则将开始适用"), ruleSentence],
 	},
 	atLeast: "至少 ",
 	showMore: "显示更多",
+	outdated: "此更改的影响刚刚发生了变化，尚未做任何更改。请查看新的影响。",
 	review: "查看影响",
 	computing: "正在计算影响…",
 	nothing: "未发现角色、标签或登录方式有任何变化。",

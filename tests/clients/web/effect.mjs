@@ -99,6 +99,13 @@ const main = {
 			await cancel(page);
 			await page.click(`[aria-label='Remove ${member}']`);
 			includes(await words(page, ".effect"), `${member} (you) loses the admin role on ${org}/app.`);
+			await rest("PUT", `${PACKAGES}/app/visibility`, {visibility: "internal"});
+			await page.click(SUBMIT);
+			includes(await words(page, "dialog .wrong:not(:empty)"), "has just changed what this would do");
+			includes(await words(page, ".effect"), `${member} (you) goes from admin to read`);
+			await rest("PUT", `${PACKAGES}/app/visibility`, {visibility: "private"});
+			await cancel(page);
+			await page.click(`[aria-label='Remove ${member}']`);
 			await submitDialog(page);
 			assert.equal(new URL(page.url()).pathname, `/${org}`);
 		}, {login: member, refused});
@@ -202,7 +209,7 @@ const rare = {
 			await page.click("tbody >> text=Rename…");
 			await page.fill("#new-login", `${org}-new`);
 			await page.dblclick(SUBMIT);
-			includes(await words(page, ".effect"), "found no change");
+			includes(await words(page, ".effect"), "1 name no longer accepts pushes");
 			assert.equal((await rest("GET", `orgs/${org}-other`)).login, `${org}-other`);
 		}, {login});
 	},

@@ -127,6 +127,12 @@ BEGIN
 		1, l.type, l.name, 'issuer', l.issuer)
 	FROM ci_logins(CASE WHEN repo IS NULL THEN o.id END, repo) l
 	WHERE (s.owns OR repo IS NOT NULL) AND s.route NOT LIKE '%/group-mappings%'
+	UNION ALL SELECT effect_fact('push', o.login, 1, effect_account_type(o.kind), o.login) WHERE o.id IS NOT NULL
+	UNION ALL SELECT effect_fact('rule', 'creation ' || a.id, 1, 'creation', a.login) FROM account a
+	WHERE s.owns AND a.id = coalesce(s.account, o.id) AND a.kind <> :ACCOUNT_USER AND a.creators = :CREATORS_MEMBERS
+	AND is_live(a.deleted_at)
+	UNION ALL SELECT effect_fact('rule', 'remote ' || r.id, 1, 'remote', r.url) FROM remote r
+	WHERE s.whole AND r.account_id = o.id AND r.active AND s.route LIKE '%/remotes/%'
 	UNION ALL SELECT * FROM effect_token_facts(p_scope, o)
 	UNION ALL SELECT * FROM effect_role_facts(p_scope, o);
 END $$;
@@ -154,8 +160,9 @@ BEGIN
 	RETURN NEXT effect_fact('versions', '', versions, 'versions', p_shown);
 	RETURN QUERY SELECT effect_fact('name', n.namespace_id || '/' || n.name, 1, 'alias', n.shown)
 	FROM effect_names(p_scope, p, p_admin) n;
-	-- A change to an account's roles ends no rule, although it can hide some from the caller.
-	IF p_admin AND p_scope -> 'account' = 'null' THEN
+	RETURN NEXT effect_fact('push', p.namespace_id || '/' || p.name, 1, 'package', p_shown);
+	-- A change of membership ends no rule, although it can hide some from the caller.
+	IF p_admin AND p_scope ->> 'route' !~ '/(members|memberships|outside_collaborators)/' THEN
 		RETURN QUERY SELECT effect_fact('rule', r.type || ' ' || r.key, 1, r.type, r.name, 'package', p_shown)
 		FROM package_references(p, (p_scope ->> 'viewer')::bigint, (p_scope ->> 'token')::bigint) r;
 	END IF;

@@ -134,7 +134,7 @@ BEGIN
 		after := '';
 		-- These changes cannot affect the pass.
 		n := CASE WHEN scope ->> 'route' ~ CASE pass WHEN 'access' THEN '/(policy|signers|retention|holds|tags)'
-			ELSE '/(access|teams?|package-roles|collaborators|robots)(/|$)' END
+			ELSE '/(access|teams?|package-roles|collaborators)(/|$)' END
 			THEN jsonb_array_length(packages) ELSE 0 END;
 		WHILE n < jsonb_array_length(packages) AND upto < last AND cardinality(facts) < most LOOP
 			IF p_before IS NOT NULL AND clock_timestamp() > next_check AND NOT delays THEN
@@ -157,9 +157,9 @@ BEGIN
 	RETURN result;
 END $$;
 
--- The facts that differ between two readings, with their ranks. `remains`: their package has not been deleted.
+-- The facts that differ between two readings, with their ranks. `remains`: their package or account is not deleted.
 CREATE OR REPLACE FUNCTION effect_differences(p_before jsonb, p_after jsonb)
-RETURNS TABLE (kind text, before jsonb, after jsonb, before_rank bigint, after_rank bigint, remains boolean)
+RETURNS TABLE (place text, kind text, before jsonb, after jsonb, before_rank bigint, after_rank bigint, remains boolean)
 LANGUAGE sql STABLE SET enable_nestloop = off SET jit = off AS $$
 	WITH fact AS MATERIALIZED (
 		SELECT r.later, f ->> 0 AS place, f -> 1 ->> 0 AS kind, f -> 1 ->> 1 AS id,
@@ -169,15 +169,16 @@ LANGUAGE sql STABLE SET enable_nestloop = off SET jit = off AS $$
 				u (b, a),
 			jsonb_array_elements(pass.value -> 'facts') f
 		WHERE (f ->> 0) COLLATE "C" <= u.b AND (f ->> 0) COLLATE "C" <= u.a),
-	package AS (SELECT left(place, 5) AS at, bool_or(later AND kind = 'package') AS remains,
+	package AS (SELECT left(place, 5) AS at,
+			bool_or(later AND (kind = 'package' OR place = '' AND kind = 'push')) AS remains,
 			bool_or(NOT later AND id = 'all_accounts') AS was_open,
 			bool_or(later AND id = 'all_accounts') AS is_open
-		FROM fact WHERE place <> '' GROUP BY 1)
-	SELECT * FROM (SELECT kind, b.shown, a.shown, coalesce(b.rank, (kind = 'role' AND p.was_open)::integer),
+		FROM fact WHERE place <> '' OR kind = 'push' GROUP BY 1)
+	SELECT * FROM (SELECT place, kind, b.shown, a.shown, coalesce(b.rank, (kind = 'role' AND p.was_open)::integer),
 			coalesce(a.rank, (kind = 'role' AND p.is_open)::integer), coalesce(p.remains, true)
 		FROM (SELECT * FROM fact WHERE NOT later) b FULL JOIN (SELECT * FROM fact WHERE later) a
 			USING (place, kind, id)
-		LEFT JOIN package p ON p.at = left(place, 5)) d (kind, b, a, b_rank, a_rank, remains)
+		LEFT JOIN package p ON p.at = left(place, 5)) d (place, kind, b, a, b_rank, a_rank, remains)
 	WHERE d.a_rank <> d.b_rank OR d.kind = 'tag' AND d.a_rank = 1 AND d.a -> 7 <> d.b -> 7
 $$;
 
@@ -185,7 +186,7 @@ $$;
 CREATE OR REPLACE FUNCTION effect_compare(p_scope jsonb, p_before jsonb, p_after jsonb) RETURNS json
 LANGUAGE plpgsql STABLE SET jit = off AS $$
 DECLARE
-	losses CONSTANT text[] := '{deleted,access_lost,logins_stopped,tags_stopped,rules_ended}';
+	losses CONSTANT text[] := '{deleted,access_lost,logins_stopped,pushes_stopped,tags_stopped,rules_ended}';
 	complete boolean := p_after IS NOT NULL AND (p_scope -> 'complete')::boolean
 		AND NOT p_before @? '$.*.complete ? (@ == false)' AND NOT p_after @? '$.*.complete ? (@ == false)';
 	caller text := (SELECT a.login FROM account a WHERE a.id = (p_scope ->> 'caller')::bigint);
@@ -198,6 +199,7 @@ BEGIN
 				WHEN d.before IS NOT NULL THEN 'tags_served' END
 			WHEN d.kind = 'rule' THEN
 				CASE WHEN NOT l.lost THEN 'rules_started' WHEN d.remains THEN 'rules_ended' END
+			WHEN d.kind = 'push' THEN CASE WHEN l.lost AND d.remains THEN 'pushes_stopped' END
 			WHEN d.kind = 'login' AND l.lost THEN 'logins_stopped'
 			WHEN l.lost AND (d.kind NOT IN ('name', 'versions') OR d.remains) THEN 'deleted' END AS section,
 			n.shown ->> 3 AS type, n.shown ->> 4 AS name, n.shown ->> 5 AS target_type,
@@ -207,13 +209,16 @@ BEGIN
 				ELSE d.before ->> 7 END AS before,
 			CASE WHEN d.kind = 'tag' AND l.lost THEN NULL
 				WHEN d.after IS NULL AND d.after_rank = 1 THEN 'read' ELSE d.after ->> 7 END AS after,
-			d.after ->> 8 AS reason
+			d.after ->> 8 AS reason,
+			CASE d.kind WHEN 'role' THEN d.place END AS place	-- hidden repositories share one name
 		FROM effect_differences(p_before, p_after) d, LATERAL (SELECT d.after_rank < d.before_rank) l (lost),
 		LATERAL (SELECT CASE WHEN l.lost AND d.kind <> 'tag' THEN coalesce(d.before, d.after)
 			ELSE coalesce(d.after, d.before) END) n (shown)),
 	section AS (SELECT k.kind, k.i, (SELECT count(*) FROM entry e WHERE e.section = k.kind),
-			ARRAY(SELECT to_jsonb(e) - 'section' FROM (SELECT * FROM entry l WHERE l.section = k.kind
-				ORDER BY l.name IS DISTINCT FROM caller, l.name IS NOT NULL, l.target_type = 'package',
+			ARRAY(SELECT to_jsonb(e) - 'section' - 'place' FROM (SELECT * FROM entry l
+				WHERE l.section = k.kind
+				ORDER BY l.name IS DISTINCT FROM caller, l.name IS NOT NULL,
+					array_position('{site,organization,package}', l.target_type),
 					l.target, l.type, l.name LIMIT 100) e) AS entries
 		FROM unnest(losses || '{tags_moved,access_gained,tags_served,rules_started}')
 			WITH ORDINALITY k (kind, i))

@@ -11,16 +11,24 @@ DECLARE
 		THEN login END;
 	s record;
 BEGIN
-	FOR s IN SELECT CASE y.scope WHEN 'owner' THEN p.namespace_id ELSE 0 END AS owner_id, y.document
-		FROM policies_for(p) y
+	-- An exception can name a package that its policy does not cover yet.
+	FOR s IN SELECT coalesce(y.account_id, 0) AS owner_id, y.document,
+			y.package_id IS NOT NULL OR policy_covers(y.document, p.name) AS covers
+		FROM policy y WHERE y.account_id = p.namespace_id OR y.package_id = p.id
 	LOOP
 		RETURN QUERY SELECT 'policy', s.owner_id::text,
-			concat(login, CASE s.owner_id WHEN 0 THEN '/' || p.name END) COLLATE "default";
+			concat(login, CASE s.owner_id WHEN 0 THEN '/' || p.name END) COLLATE "default" WHERE s.covers
+		UNION ALL SELECT DISTINCT 'exemption', concat_ws(' ', s.owner_id, l.field, a.id),
+			coalesce(CASE WHEN s.owner_id <> 0 THEN mask END, a.login) COLLATE "default"
+		FROM unnest('{exempt_ids,hold_account_ids}'::text[]) l (field),
+			jsonb_array_elements_text(s.document -> l.field) e (id) JOIN account a ON a.id = e.id::bigint
+		WHERE s.covers AND is_live(a.deleted_at);
 		RETURN QUERY SELECT DISTINCT 'exception', s.owner_id || ' ' || exception_subject(e),
 			coalesce(CASE WHEN s.owner_id <> 0 THEN mask END, exception_subject(e))
 		FROM jsonb_path_query(s.document, '$.exceptions[*] ? (!exists(@.packages) || @.packages[*] == $name
 			|| @.packages[*] like_regex "[*?]")', jsonb_build_object('name', p.name)) e
 		WHERE coalesce((e ->> 'until')::timestamptz > now(), true) AND policy_covers(e, p.name)
+		AND (s.covers OR e -> 'packages' ? p.name)
 		ORDER BY 2 LIMIT 200;
 	END LOOP;
 	FOR s IN SELECT r.account_id AS owner_id, r.more FROM account_retention r WHERE r.account_id = p.namespace_id
@@ -40,8 +48,9 @@ BEGIN
 		UNION ALL SELECT 'retention', o.pattern FROM protected_rules(p.id) o) t (type, pattern);
 	RETURN QUERY SELECT 'token_limit', t.id::text, coalesce(nullif(t.note, ''), t.hint)
 	FROM token_limit l JOIN token t ON t.id = l.token_id
-	WHERE l.namespace_id = p.namespace_id AND l.name = p.name AND l.name <> '' AND t.revoked_at IS NULL
-	AND coalesce(t.expires_at > now(), true) AND t.account_id = coalesce(p_viewer, t.account_id)
+	WHERE l.namespace_id = p.namespace_id AND l.name IN (p.name, '') AND t.revoked_at IS NULL
+	AND coalesce(t.expires_at > now(), true) AND (t.account_id = coalesce(p_viewer, t.account_id)
+		OR mask IS NULL AND token_home(t.account_id, t.repository_id) = p.namespace_id)
 	ORDER BY t.id LIMIT 50;
 	RETURN QUERY SELECT DISTINCT 'hold', h.cluster COLLATE "default", h.cluster COLLATE "default"
 	FROM retention_hold h WHERE h.package_id = p.id AND h.cluster <> 'restored' AND hold_in_force(h, now())
@@ -51,7 +60,7 @@ BEGIN
 	AND (h.package_id = p.id OR h.package_id IS NULL AND mask IS NULL);
 	-- A pull rule's patterns are the other registry's names, and it has a job for each name that it has found.
 	RETURN QUERY SELECT 'remote', r.id::text, coalesce(mask, r.url) FROM remote r
-	WHERE r.account_id = p.namespace_id AND remote_globs_match(r.packages, p.name)
+	WHERE r.account_id = p.namespace_id AND r.active AND remote_globs_match(r.packages, p.name)
 	AND (r.mode <> :REMOTE_PULL OR p.name = ANY (r.packages)
 		OR EXISTS (SELECT FROM remote_job j WHERE j.remote_id = r.id AND j.name = p.name));
 END $$;
