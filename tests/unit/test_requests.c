@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -100,6 +101,11 @@ int await_request_authorize(struct request *rq, const struct route_access *acces
 
 void prober_note_request(struct request *)
 {
+}
+
+int await_dispatch_effect(struct request *)
+{
+	abort();
 }
 
 int await_probe_recognize(struct request *)
