@@ -89,7 +89,7 @@ def loaded_dump(original, copy):
         packhouse(original, "backup", backups, "--no-disks")
         packhouse(copy, "restore", backups, "--port", copy.port)
     packhouse(copy, "adopt")  # succeeds, because the copy only reads the bucket so far
-    configure(original, DELAYS)
+    original.query("DELETE FROM keeper_delay")  # as when the backup has expired
 
 
 def wait_one_watch(cluster):
