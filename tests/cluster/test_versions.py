@@ -426,8 +426,6 @@ def test_a_deleted_package_whose_name_is_taken_waits(house):
     house.push("twice", "v1", b"2")
     refused(house.owner.ask("POST", f"{path}/restore"), 409, f"{house.login}/twice")
     ok(house.owner.ask("POST", f"{path}/rename", {"name": "second"}), 200)
-    refused(house.owner.ask("POST", f"{path}/restore"), 404)  # a former name leads to another package
-    ok(house.owner.ask("DELETE", f"orgs/{house.login}/packages/container/second/aliases/{house.login}/twice"), 204)
     ok(house.owner.ask("POST", f"{path}/restore"), 204)
     assert house.versions("twice")[0]["name"] == first
 

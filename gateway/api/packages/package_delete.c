@@ -105,8 +105,9 @@ static int await_refuse_restore(struct request *rq, int64_t package_id, const ch
 	if (await_package_restore_alias(rq->worker->metadb, rq->arena, package_id, &alias) < 0)
 		return reply_api_error(rq, 409,
 				       "[restore_name_taken] Cannot restore the package "
-				       "because another package uses its name. Delete or "
-				       "rename that package first.");
+				       "because another package uses %s. Delete or "
+				       "rename that package first.",
+				       rq->repo.full ?: "its name");
 	return reply_api_error(rq, 409,
 			       "[restore_name_aliased owner name] Cannot restore the package "
 			       "because %s/%s is an alias of another package, and clients may "
