@@ -115,7 +115,6 @@ DECLARE
 	c ci_identity;
 	stated text;
 BEGIN
-	-- token_exchange_for() locks the issuer, after the repository as a rename does.
 	SELECT i.url INTO issuer_url FROM issuer i WHERE i.id = p_issuer_id AND i.enabled;
 	IF NOT FOUND THEN
 		RETURN;	-- token_exchange_for() refuses the token
@@ -151,6 +150,11 @@ BEGIN
 	END LOOP;
 	IF EXISTS (SELECT FROM ci_identity_conflicts(p_repository, issuer_url, p_names)) THEN
 		RAISE EXCEPTION 'a name in the token is bound to another ID' USING ERRCODE = 'PH409';
+	END IF;
+	-- The issuer is locked last, as a rename does.
+	PERFORM FROM issuer i WHERE i.id = p_issuer_id AND i.enabled FOR SHARE;
+	IF NOT FOUND THEN
+		RAISE EXCEPTION 'the issuer was disabled' USING ERRCODE = 'PH409';
 	END IF;
 END $$;
 
