@@ -14,18 +14,26 @@ int await_effect_before(struct effect *e)
 			 e->reads_packages, e->package_id, e->route, e->names, e->body),
 		&e->scope);
 
+	if (rc == 0)
+		rc = await_db_text(
+			e->db, e->arena,
+			DB_READ("SELECT effect_facts($1::jsonb, NULL)::text", e->scope),
+			&e->before);
 	if (rc < 0)
 		return rc;
+	/* Parsing all the facts again would take too long while the change holds its locks. */
 	return await_db_text(e->db, e->arena,
-			     DB_READ("SELECT effect_facts($1::jsonb, NULL)::text", e->scope),
-			     &e->before);
+			     DB_READ("SELECT jsonb_object_agg(key, value - 'facts')::text "
+				     "FROM jsonb_each($1::jsonb)",
+				     e->before),
+			     &e->extent);
 }
 
 int await_effect_after(struct effect *e)
 {
 	return await_db_text(
 		e->db, e->arena,
-		DB_READ("SELECT effect_facts($1::jsonb, $2::jsonb)::text", e->scope, e->before),
+		DB_READ("SELECT effect_facts($1::jsonb, $2::jsonb)::text", e->scope, e->extent),
 		&e->after);
 }
 

@@ -18,7 +18,7 @@ struct effect {
 	const json_t *names; /* the parameters of the path */
 	const json_t *body;  /* or NULL */
 
-	const char *scope, *before, *after; /* JSON; `after` may stay NULL */
+	const char *scope, *before, *extent, *after; /* JSON; `after` may stay NULL */
 };
 
 /* These return 0, or the errors of metadb/core/metadb.h. */
