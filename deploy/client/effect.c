@@ -159,23 +159,15 @@ static json_t *fetch_effect(const struct change *c, long timeout_ms)
 	return NULL;
 }
 
-static long monotonic_ms(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
-
 /* One element for each change; null if its effect is unknown. */
 static json_t *fetch_effects(const struct change *changes, size_t count, bool may_wait)
 {
-	long deadline = monotonic_ms() + UNATTENDED_WAIT_MS;
+	double deadline = monotonic_seconds() * 1000 + UNATTENDED_WAIT_MS;
 	json_t *effects = pack("[]");
 	bool available = true;
 
 	for (size_t i = 0; i < count; i++) {
-		long left = deadline - monotonic_ms();
+		long left = (long)(deadline - monotonic_seconds() * 1000);
 		json_t *effect = available || is_dry_run()
 					 ? fetch_effect(&changes[i], may_wait	? 0
 								     : left > 0 ? left

@@ -233,6 +233,14 @@ const char *format_time(time_t when)
 	return format("%s", text);
 }
 
+double monotonic_seconds(void)
+{
+	struct timespec now;
+
+	clock_gettime(CLOCK_MONOTONIC, &now);
+	return (double)now.tv_sec + (double)now.tv_nsec / 1e9;
+}
+
 const char *time_from_now(int64_t ms)
 {
 	return format_time(time(NULL) + ms / 1000);

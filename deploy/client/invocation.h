@@ -75,6 +75,7 @@ const char *option_time(const char *name, int direction);
 /* Times in the API's format. */
 const char *format_time(time_t when);
 const char *time_from_now(int64_t ms);
+double monotonic_seconds(void);
 
 /* The contents of a file as UTF-8; "-" is standard input. */
 const char *read_input(const char *path);

@@ -86,10 +86,8 @@ static void draw(FILE *stream, const char *label, struct measurement m)
 	static struct measurement first;
 	struct arena *outer = begin_scope();
 	struct winsize window = {};
-	struct timespec now;
 
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	m.seconds = (double)now.tv_sec + (double)now.tv_nsec / 1e9;
+	m.seconds = monotonic_seconds();
 	if (first.seconds == 0)
 		first = m;
 	ioctl(fileno(stream), TIOCGWINSZ, &window);
