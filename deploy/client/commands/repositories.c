@@ -57,7 +57,7 @@ static json_t *export_repositories(const char *org)
 	return member(json_array_get(member(export, "organizations"), 0), "repositories");
 }
 
-/* Returns NULL if there is none. */
+/* Returns NULL if the repository does not exist. */
 static json_t *find_exported(struct full_name name)
 {
 	json_t *all = export_repositories(name.owner), *repository;
