@@ -80,6 +80,12 @@ const char *params_fault(struct arena *a, const json_t *schema, const json_t *va
  */
 bool params_converts(const json_t *schema);
 
+/*
+ * Whether the value is a duration such as "3", which is refused. Only 0 needs no unit, and the
+ * fields that count in days, because their names say so.
+ */
+bool params_lacks_unit(const json_t *schema, const json_t *value);
+
 /* Does the schema describe a list? */
 bool params_is_list(const json_t *schema);
 

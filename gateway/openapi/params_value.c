@@ -221,6 +221,16 @@ static bool out_of_range(const json_t *schema, json_int_t n)
 	return below(schema, "minimum", n) || above(schema, "maximum", n);
 }
 
+bool params_lacks_unit(const json_t *schema, const json_t *value)
+{
+	const char *text = json_string_value(value);
+	const char *unit = json_string_value(json_object_get(schema, "x-unit"));
+	int64_t ms;
+
+	return text != NULL && unit != NULL && strcmp(unit, "1d") != 0 &&
+	       duration_parse(text, 1, &ms) == 0 && duration_parse(text, 0, &ms) < 0;
+}
+
 /* A number or a duration, as a whole number of the schema's x-unit; NULL if it is invalid or
  * out of range. */
 static json_t *take_duration(const json_t *schema, const json_t *value)
@@ -229,7 +239,7 @@ static json_t *take_duration(const json_t *schema, const json_t *value)
 	int64_t unit, ms;
 
 	if (!json_is_integer(value)) {
-		if (!json_is_string(value) ||
+		if (!json_is_string(value) || params_lacks_unit(schema, value) ||
 		    duration_parse(json_string_value(json_object_get(schema, "x-unit")), 0,
 				   &unit) < 0 ||
 		    duration_parse(json_string_value(value), unit, &ms) < 0 || ms % unit != 0)

@@ -155,6 +155,15 @@ const char *api_params_fit(struct request *rq, const char *field)
 
 	if (value == NULL && query != NULL)
 		value = arena_own_json(rq->arena, json_string(query));
+	if (params_lacks_unit(schema, value)) {
+		long long n = strtoll(json_string_value(value), NULL, 10);
+
+		return reply_message(
+			rq,
+			"[duration_needs_unit number _ _] needs a unit, as in %lldd, "
+			"%lldh or %llds",
+			n, n, n);
+	}
 	set_message_code(rq, schema, value);
 	if (*words == '\0')
 		return more;

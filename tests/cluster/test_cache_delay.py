@@ -333,7 +333,7 @@ def test_turning_the_delay_off_leaves_nothing_waiting(cluster, cache, packhouse)
     assert cache.served() != newest.digest
     packhouse("remote", "set", cache.org, cache.id, "--delay", "0")
     assert (cache.served(), cache.waiting()) == (newest.digest, [])
-    assert "add a unit" in packhouse.attempt("remote", "set", cache.org, cache.id, "--delay", "3").stderr
+    assert "needs a unit, as in 3d" in packhouse.attempt("remote", "set", cache.org, cache.id, "--delay", "3").stderr
     changed = packhouse.json("remote", "set", cache.org, cache.id, "--delay", "3d", "--delay-tags", "l*")
     assert (changed["delay"], changed["delay_tags"]) == (3 * DAY, ["l*"])
 

@@ -55,15 +55,15 @@ def test_stored_rules_apply_with_their_exact_duration(owner):
 def test_numbers_with_a_unit_accept_durations(cluster, owner):
     digest = digest_of(owner.registry().push_image(f"{owner.login}/app", "a", [b"a"]))
     holds = "user/packages/container/app/holds"
-    for name, days in (("number", 14), ("text", "2 weeks")):
+    for name, days in (("number", "14"), ("text", "2 weeks")):
         ok(owner.ask("PUT", f"{holds}/{name}", {"digests": [digest], "days": days}), 200)
     first, second = (datetime.datetime.fromisoformat(hold["until"]) for hold in owner.get(holds))
     assert abs(first - second) < datetime.timedelta(hours=1)
     for wrong in ("36h", "13w", "0s", "soon", 1.5):
         invalid(owner.ask("PUT", f"{holds}/x", {"digests": [digest], "days": wrong}), "days", "invalid")
-    for wrong in (-1, 2**62, "367d"):
+    for wrong in (-1, 2**62, "367d", "90", " +90"):
         invalid(cluster.admin("PATCH", "manage/v1/storage", {"out_paused_for": wrong}), "out_paused_for", "invalid")
-    for duration, paused in (("1m30s", True), ("0s", False)):
+    for duration, paused in (("1m30s", True), (90, True), ("0", False)):
         storage = ok(cluster.admin("PATCH", "manage/v1/storage", {"out_paused_for": duration}), 200).json()
         assert bool(storage["out_paused_until"]) == paused
 
@@ -78,6 +78,8 @@ def test_commands_accept_durations(cluster, owner):
     for wrong in ("36h", "3 months"):
         with pytest.raises(Failed, match="expected a number of days"):
             packhouse("token", "add", owner.login, "--days", wrong)
+    with pytest.raises(Failed, match="--interval.* needs a unit, as in 7d, 7h or 7s"):
+        packhouse("remote", "add", owner.login, "--pull", "https://registry.example", "--interval", "7")
     for duration, paused in (("1h30m", True), ("0s", False)):
         cluster.metadb("nodes", "pause", "--out", duration)
         assert bool(ok(cluster.admin("GET", "manage/v1/storage"), 200).json()["out_paused_until"]) == paused

@@ -63,10 +63,7 @@ static void add_login(json_t *fields, const char *file)
 json_t *remote_settings(void)
 {
 	json_t *fields = fields_from_options(SETTINGS);
-	const char *delay = or_else(option("--delay"), "0");
 
-	if (delay[strspn(delay, "0123456789")] == '\0' && delay[strspn(delay, "0")] != '\0')
-		usage_error("--delay: add a unit, as in %sd, %sh or %ss", delay, delay, delay);
 	label_field("username", "--login");
 	label_field("password", "--login");
 	if (option("--login") != NULL)

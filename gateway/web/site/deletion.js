@@ -382,7 +382,7 @@ export function overrideHold(path, version) {
 /** Spells out the valid durations of the form. @param {FormData} form */
 function durationsOf(form) {
 	return Object.entries({older: t.olderThan, unused: t.notPulledFor}).flatMap(([name, label]) => {
-		const seconds = parseDuration(String(form.get(name)), 86400);
+		const seconds = parseDuration(String(form.get(name)));
 		return seconds > 0 ? [el("p", null, label, " ", el("strong", null, spellDuration(seconds)))] : [];
 	});
 }
@@ -391,7 +391,7 @@ function durationsOf(form) {
 function conditionsOf(form) {
 	const before = (/** @type {string} */ name) => {
 		const text = String(form.get(name)),
-			seconds = parseDuration(text, 86400);
+			seconds = parseDuration(text);
 		if (!(seconds <= 3650 * 86400)) throw new ApiError(texts.invalidDuration(text), 0);
 		return seconds > 0 && new Date(Date.now() - seconds * 1000).toISOString().replace(/\.\d+/, "");
 	};

@@ -37,11 +37,11 @@ export function normalizeDuration(text) {
 /**
  * The seconds of a duration such as "30d" or "1 day 12 hours": 0 for an empty text, and NaN for an invalid one.
  * It accepts what duration_parse() does, which refuses "6M" because that may mean months.
- * @param {string} text @param {number} [unit] the seconds that a number without a unit counts in; by default only 0 needs none
+ * @param {string} text only 0 needs no unit
  */
-export function parseDuration(text, unit = NaN) {
+export function parseDuration(text) {
 	const terms = normalizeDuration(text).toLowerCase().replace(/^\+(?=\d)/, "");
-	if (/^\d*$/.test(terms)) return Number(terms) && Number(terms) * unit;
+	if (/^\d*$/.test(terms)) return Number(terms) && NaN;
 	if (terms.replace(DURATION_TERM, "") !== "" || /\d\s*M(?![a-zA-Z])/.test(normalizeDuration(text))) return NaN;
 	const ms = [...terms.matchAll(DURATION_TERM)].map(([, n, milli, name]) => Number(`${n}e6`) * (milli ? 1 : 1000 * UNIT_SECONDS[name[0]]) / 1e6);
 	return ms.every(Number.isInteger) ? ms.reduce((sum, n) => sum + n) / 1000 : NaN;

@@ -2,8 +2,8 @@
 import {a, admin, adminPage, auditorDetails, changeMenu, openedBy, unlessAuditor} from "./admin";
 import {setUpCi} from "./ci";
 import {
-	api, ApiError, changeDialog, choice, command, el, normalizeDuration, nullIfNotFound, sendChange, showDialog,
-	showToast, splitList, table,
+	api, ApiError, changeDialog, choice, command, el, formatDuration, normalizeDuration, nullIfNotFound, sendChange,
+	showDialog, showToast, splitList, table,
 } from "./core.js";
 import {allPages} from "./paging";
 import {i} from "../text/issuers";
@@ -111,8 +111,8 @@ function renewalFields(now) {
 	});
 	const nodes = [
 		el("div", {class: "field"}, el("span", null, i.renewal), select),
-		field("renewal_interval", i.renewalInterval, {value: now?.renewal_interval ?? 1800}),
-		field("renewal_limit", i.renewalLimit, {value: now?.renewal_limit ?? 2592000}),
+		field("renewal_interval", i.renewalInterval, {value: formatDuration(Number(now?.renewal_interval ?? 1800))}),
+		field("renewal_limit", i.renewalLimit, {value: formatDuration(Number(now?.renewal_limit ?? 2592000))}),
 	];
 	/** @param {{scopes: string[]} & Record<string, unknown>} body */
 	const add = body => {
@@ -122,7 +122,7 @@ function renewalFields(now) {
 			...body,
 			scopes: mode === before ? body.scopes : scopes,
 			...(mode !== "offered" && {renewal: mode !== "off", renewal_consent: ["consent", "google"].includes(mode)}),
-			renewal_interval: valueOf(nodes[1], "renewal_interval") || null,
+			renewal_interval: normalizeDuration(valueOf(nodes[1], "renewal_interval")) || null,
 			renewal_limit: normalizeDuration(valueOf(nodes[2], "renewal_limit")) || null,
 		};
 	};

@@ -54,7 +54,7 @@ function controls(values) {
 		text,
 		/** @param {string} name */
 		patterns: (name, required = true) => text(name, {value: values[name].join(", "), required}, splitList),
-		/** The API parses the text, and reads a number without a unit in `unit`. @param {string} name @param {number} [unit] */
+		/** The API parses the text, and returns a number of `unit` seconds. @param {string} name @param {number} [unit] */
 		duration: (name, unit = 1) =>
 			text(name, {value: values[name] === null ? "" : formatDuration(values[name] * unit), required: unit === 1},
 				value => normalizeDuration(value) || null),
@@ -197,7 +197,9 @@ export async function editRemote(path, mode, old) {
 	const read = () => {
 		const {remove_ca, ...body} = edited();
 		if (body.username === null && body.password) throw fieldError("username", texts.errors.username);
-		if (/^0*[1-9]\d*$/.test(body.delay)) throw fieldError("delay", texts.delayUnit(body.delay));
+		// The API accepts a bare number for keep_days, but the label here names no unit.
+		for (const name of ["delay", "keep_days"])
+			if (/^\+?0*[1-9]\d*$/.test(body[name])) throw fieldError(name, texts.delayUnit(body[name]));
 		// The API resets these fields when the URL's origin changes, unless they are sent.
 		for (const name of /** @type {const} */ (["api_prefix", "token_url"]))
 			if (body.url && !(name in body) && old?.[name]) body[name] = old[name];

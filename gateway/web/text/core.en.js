@@ -19,6 +19,7 @@ export const t = {
 	light: "Light",
 	dark: "Dark",
 	readOnly: "The registry is in read-only mode. You can pull, but you cannot push or make other changes.",
+	maintenance: "The registry is down for maintenance, and rejects all pulls and pushes.",
 	cancel: "Cancel",
 	save: "Save",
 	settings: "Settings",
@@ -68,6 +69,7 @@ export const t = {
 	}),
 	// By message_code, without loading errors.js
 	messages: words({
+		duration_needs_unit: "Add a unit, as in {number}d or {number}h.",
 		team_or_robot: "Enter either a team or a robot.",
 		authentication_required: "Sign in to continue.",
 		deletion_held: "A cluster has a hold on an image that this deletion affects{package}. Release the hold on the package's Retention tab, or force the deletion.",

@@ -19,6 +19,7 @@ export const t = {
 	light: "浅色",
 	dark: "深色",
 	readOnly: "镜像仓库目前只读：可以拉取，暂时不能修改。",
+	maintenance: "镜像仓库正在维护，所有拉取和推送均被拒绝。",
 	cancel: "取消",
 	save: "保存",
 	settings: "设置",
@@ -65,6 +66,7 @@ export const t = {
 	// By message_code, without loading errors.js
 	messages: words({
 		authentication_required: "请登录后继续。",
+		duration_needs_unit: "请加上单位，例如 {number}d 或 {number}h。",
 		not_found: "该内容不存在，或者您无权访问。",
 		package_not_found: "该软件包已被删除，或者您已无权访问。",
 		unavailable: "服务暂时不可用，请稍后重试。",

@@ -51,12 +51,15 @@ async function create(page) {
 	await page.fill("#remote-max_size", "1.500123");
 	await page.fill("#remote-prefetch", "linux/s390x, linux/arm/v7");
 	assert.equal(await page.inputValue("#remote-max_age"), "5m");
-	await page.fill("#remote-max_age", "600");
+	await page.fill("#remote-max_age", "600s");
 	await page.fill("#remote-keep_days", "soon");
 	await page.click("dialog summary");
 	await page.click("dialog [type=submit]");
 	await page.waitForSelector("#remote-keep_days-error >> text=whole days");
 	assert.deepEqual(await layoutFaults(page), []);
+	await page.fill("#remote-keep_days", "7");
+	await page.click("dialog [type=submit]");
+	await page.waitForSelector("#remote-keep_days-error >> text=Add a unit");
 	await page.fill("#remote-keep_days", "2w");
 	await submitDialog(page);
 	details = page.url();

@@ -21,7 +21,7 @@ await tests({
 				await reloadUntil(page, PAGE, /Last sync\s+(?!None)\S/);
 				assert.deepEqual(await layoutFaults(page), []);
 				await choose(page, "Edit directory");
-				await page.fill("#directory-sync_interval", "3600");
+				await page.fill("#directory-sync_interval", "1h");
 				await submitDialog(page);
 				await page.waitForSelector("main .box:not(:has-text('Syncing'))");
 				await choose(page, "Test");
