@@ -12,7 +12,7 @@
 /* The credential is in the body: another issuer's, or a password. */
 #define ACCESS_EXCHANGE        {.need = NEED_NOTHING}
 /* The issuer sends the browser back here, and a session begins: a GET that changes something. */
-#define ACCESS_OIDC_CALLBACK   {.need = NEED_NOTHING, .changes = true}
+#define ACCESS_OIDC_CALLBACK   {.need = NEED_NOTHING, .changes = true, .allow_in_any_mode = true}
 #define ACCESS_VALID           {.need = NEED_VALID}
 #define ACCESS_RATE_LIMIT      {.need = NEED_VALID, .free_when_anonymous = true, .free_when_authenticated = true}
 #define ACCESS_CALLER          {.need = NEED_CALLER}
@@ -295,7 +295,7 @@ ROUTE(DELETE, "/v2/{name}/manifests/{reference}",   DELETE,          v2_manifest
 ROUTE(GET,    "/v2/{name}/tags/list",               PULL,            v2_tag_list)
 ROUTE(GET,    "/v2/{name}/referrers/{digest}",      REFERRERS,       v2_referrers_list)
 
-ROUTE(GET,    "/login/oidc/{id}",                   NOTHING,         login_oidc_begin)
+ROUTE(GET,    "/login/oidc/{id}",                   SIGN_IN,         login_oidc_begin)
 ROUTE(GET,    "/login/oidc/{id}/callback",          OIDC_CALLBACK,   login_oidc_callback)
 ROUTE(POST,   "/login/device/code",                 EXCHANGE,        login_device_code)
 ROUTE(POST,   "/login/oauth/access_token",          EXCHANGE,        login_device_token)

@@ -219,13 +219,12 @@ def switches(cluster):
 
 
 def changing_routes(name):
-    """(method, path) of each row of the table whose method, or right, says that it changes something."""
+    """(method, path) of each row of the table whose method says that it changes something."""
     found = [(method, re.sub(r"\{(\w+)\}", lambda m: FILLED_IN.get(m[1]) or (name if m[1] == "name" else "1"), path))
              for method, path, right in routes()
-             if right == "OIDC_CALLBACK"
-             or (method not in ("GET", "HEAD")
-                 and right not in ("NOTHING", "GRAPHQL", "MARKDOWN", "MODE_SWITCH", "SIGN_IN", "ELEVATION", "PROBE")
-                 and not right.endswith(("_TRIAL", "SIGN_OUT")))]
+             if method not in ("GET", "HEAD")
+             and right not in ("NOTHING", "GRAPHQL", "MARKDOWN", "MODE_SWITCH", "SIGN_IN", "ELEVATION", "PROBE")
+             and not right.endswith(("_TRIAL", "SIGN_OUT"))]
     assert len(found) > 10
     return found
 

@@ -212,6 +212,15 @@ def test_accounts_that_may_not(cluster, provider):
 # what comes back
 
 
+def test_sign_in_works_in_maintenance_mode(cluster, provider):
+    newcomer(cluster, provider)
+    ok(cluster.admin("POST", "manage/v1/maintenance", {"enabled": True}), 200)
+    try:
+        assert "Set-Cookie" in ok(Browser(cluster).sign_in(provider), 303).headers
+    finally:
+        ok(cluster.admin("POST", "manage/v1/maintenance", {"enabled": False}), 200)
+
+
 def test_a_state_is_good_for_once_and_one_browser(cluster, provider):
     newcomer(cluster, provider)
     browser, other = Browser(cluster), Browser(cluster)

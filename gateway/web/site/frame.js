@@ -307,7 +307,9 @@ export async function page(title, draw) {
 		const readOnly = (await translate(state.read_only_reason)) ?? state.read_only;
 		fill(
 			top,
-			state.read_only !== null && el("p", {class: "notice", role: "status"}, readOnly || t.readOnly),
+			state.maintenance !== null
+				? el("p", {class: "notice closed", role: "status"}, t.maintenance, " ", el("bdi", null, state.maintenance))
+				: state.read_only !== null && el("p", {class: "notice", role: "status"}, readOnly || t.readOnly),
 			header(state),
 		);
 		document.documentElement.classList.toggle("read-only", state.read_only !== null);

@@ -55,11 +55,20 @@ function problemItem(problem) {
 	);
 }
 
-/** The headline depends only on the server's list of problems, as the exit status of `packhouse status` does. @param {Api.Status} status */
-function verdict({stale, problems, processes = []}) {
+/**
+ * It asks for attention exactly if `packhouse status` fails, and is green only if the registry is fully available.
+ * @param {Api.Status} status @param {string | false} [mode] describes the mode that is on
+ */
+function verdict({stale, problems, processes = []}, mode) {
 	const has = (/** @type {string} */ severity) => problems.some(problem => problem.severity === severity),
-		tone = has("critical") ? "danger" : stale || has("warning") ? "warning" : "good",
-		silent = processes.filter(process => process.state === "silent").length,
+		silent = processes.filter(process => process.state === "silent").map(process => process.name),
+		concerns = [
+			(has("critical") || has("warning")) && h.needsAction,
+			mode,
+			stale && h.incomplete,
+			silent.length > 0 && h.silent(silent.length, silent.slice(0, 5).join(", ") + (silent.length > 5 ? ", …" : "")),
+		].filter(Boolean),
+		tone = has("critical") ? "danger" : concerns.length > 0 ? "warning" : "good",
 		now = new Date();
 	return el(
 		"div",
@@ -68,9 +77,8 @@ function verdict({stale, problems, processes = []}) {
 		el(
 			"div",
 			null,
-			el("h2", null, has("critical") || has("warning") ? h.needsAction : stale ? h.incomplete : problems.length > 0 ? h.onlyAdvice : h.noProblems),
-			stale && (has("critical") || has("warning")) && el("p", null, h.incomplete, h.fullStop),
-			silent > 0 && el("p", null, h.silent(silent)),
+			el("h2", null, concerns[0] ?? (problems.length > 0 ? h.onlyAdvice : h.noProblems)),
+			concerns.slice(1).map(text => el("p", null, text, h.fullStop)),
 			processes.length > 0 && el("p", {class: "quiet"}, h.checkedAt, el("time", {datetime: now.toISOString()}, now.toLocaleTimeString(document.documentElement.lang))),
 		),
 	);
@@ -127,10 +135,14 @@ function modeRow(name, message) {
 
 /** @param {Storage} storage @param {Api.Status} status @param {import("./core.js").Session} modes */
 function dashboard(storage, status, modes) {
-	const {problems} = status,
+	// The headline and the switches, which then come first, replace this problem.
+	const problems = status.problems.filter(problem => problem.code !== "writes_disabled"),
+		mode = modes.maintenance !== null ? h.inMaintenance : problems.length < status.problems.length && h.inReadOnly,
+		switches = el("section", null, el("h2", null, h.whoMay), modeRow("read-only", modes.read_only), modeRow("maintenance", modes.maintenance)),
 		known = !problems.some(problem => ["keeper_down", "database_write_failed"].includes(problem.code));
 	return [
-		verdict(status),
+		verdict(status, mode),
+		mode && switches,
 		problems.length > 0 && el("ul", {class: "problems"}, problems.map(problemItem)),
 		processTiles(status),
 		status.rebuild && rebuildSection(status.rebuild),
@@ -139,7 +151,7 @@ function dashboard(storage, status, modes) {
 		probeSection(status),
 		processSection(status),
 		el("section", {id: "disks"}, el("h2", null, h.disks), nodeTable(storage.nodes, known)),
-		el("section", null, el("h2", null, h.whoMay), modeRow("read-only", modes.read_only), modeRow("maintenance", modes.maintenance)),
+		!mode && switches,
 	];
 }
 

@@ -1,6 +1,6 @@
 // Translates the registry's problems by their codes. The API's English text is the fallback.
 import {el, withParams} from "./core.js";
-import {detailTexts, problemTexts} from "../text/problem_text";
+import {detailTexts, onHost, problemTexts} from "../text/problem_text";
 
 /** @param {{code: string, summary: string}} problem */
 export function problemSummary({code, summary}) {
@@ -13,11 +13,15 @@ export function problemRemedy({code, remedy, commands = {}}) {
 	return sentences?.join("。").replace(/`(packhouse [^`]*)`/g, (same, command) => commands[command] ?? same) ?? remedy;
 }
 
+/** Translates the server's name of a process, NAME on HOST. @param {string} text */
+export const processName = text => text.replace(/^(\S+) on (\S+)$/, onHost);
+
 /** The original is the tooltip of a translation, for searching the logs. @param {Api.RegistryProblem} problem */
 export function problemDetails({details, detail_codes = []}) {
 	return details.map((detail, at) => {
 		const {message_code: code = "", message_params: params = {}} = detail_codes[at] ?? {};
 		if (!detailTexts[code]) return el("bdi", {lang: "en"}, detail);
-		return el("bdi", {title: detail}, params.process && `${params.process}: `, withParams(detailTexts[code], params));
+		const text = withParams(detailTexts[code], {...params, name: processName(params.name ?? "")});
+		return el("bdi", {title: detail}, params.process && `${processName(params.process)}: `, text);
 	});
 }

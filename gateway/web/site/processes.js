@@ -1,6 +1,7 @@
 // The tiles and the tables of the processes and the probe on /admin, and the tile of the last backup.
 import {tile} from "./chart";
 import {ago, badge, el, t, table} from "./core.js";
+import {processName} from "./problem_text";
 import {texts} from "../text/processes";
 
 /** @typedef {Exclude<Api.RegistryProcess["kind"], "standby">} Kind */
@@ -63,7 +64,7 @@ function probeRow({kind, target, state, operation, checked_at, step, error}) {
 	return el(
 		"tr",
 		null,
-		el("td", {class: "wide"}, el("span", {class: "name"}, texts.probeKinds[kind]), " ", el("bdi", null, target)),
+		el("td", {class: "wide"}, el("span", {class: "name"}, texts.probeKinds[kind]), " ", el("bdi", null, processName(target))),
 		el("td", {class: "wraps"}, probeBadge(state), el("span", {class: "about"}, about)),
 		el("td", {class: "time", "data-label": texts.probeChecked}, ago(checked_at, "short", t.underMinuteAgo)),
 	);

@@ -6,6 +6,8 @@ export const h = {
 	onlyAdvice: "No urgent problems, but see the recommendations below",
 	needsAction: "The registry needs attention",
 	incomplete: "The state of the registry is not fully known",
+	inMaintenance: "Maintenance mode is on, so pulls and pushes are rejected",
+	inReadOnly: "Read-only mode is on, so pushes are rejected",
 	severities: {critical: "Critical", warning: "Warning", info: "Recommendation"},
 	more: (/** @type {string} */ n) => `and ${n} more`,
 	fullStop: ".",
@@ -30,7 +32,8 @@ export const h = {
 	dismissBackups: "Do this only if another tool makes the backups. They are not checked until you undo it.",
 	dismissed: "Dismissed",
 	checkedAt: "Checked at ",
-	silent: (/** @type {number} */ n) => `${plural(n, "process is", "processes are")} not responding.`,
+	silent: (/** @type {number} */ n, /** @type {string} */ names) =>
+		`${plural(n, "process is", "processes are")} not responding: ${names}`,
 	rebuild: "Rebuild and rebalancing",
 	rebuilt: (/** @type {number} */ percent, /** @type {string} */ copied, /** @type {string} */ left) =>
 		`${percent}% done: ${copied} copied, about ${left} left. `,

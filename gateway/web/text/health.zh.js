@@ -5,6 +5,8 @@ export const h = {
 	onlyAdvice: "没有紧急问题，但请查看下面的建议",
 	needsAction: "镜像仓库需要处理",
 	incomplete: "镜像仓库的状态不完全已知",
+	inMaintenance: "维护模式已开启，拉取和推送均被拒绝",
+	inReadOnly: "只读模式已开启，推送被拒绝",
 	severities: {critical: "严重", warning: "警告", info: "建议"},
 	more: (/** @type {string} */ n) => `另有 ${n} 项`,
 	fullStop: "。",
@@ -29,7 +31,7 @@ export const h = {
 	dismissBackups: "仅当由其他工具备份时才应忽略。在您取消忽略之前，不会再检查备份。",
 	dismissed: "已忽略",
 	checkedAt: "检查时间：",
-	silent: (/** @type {number} */ n) => `${n} 个进程无响应。`,
+	silent: (/** @type {number} */ n, /** @type {string} */ names) => `${n} 个进程无响应：${names}`,
 	rebuild: "重建与再平衡",
 	rebuilt: (/** @type {number} */ percent, /** @type {string} */ copied, /** @type {string} */ left) =>
 		`已完成 ${percent}%：已复制 ${copied}，剩余约 ${left}。`,

@@ -5,3 +5,5 @@ export const problemTexts = {};
 
 /** @type {Record<string, string>} */
 export const detailTexts = {};
+
+export const onHost = "$1 on $2";

@@ -9,3 +9,5 @@ export const problemTexts = shared.problems;
 
 /** The text of each code in metadb/problems/detail_table.h. @type {Record<string, string>} */
 export const detailTexts = shared.details;
+
+export const onHost = "$2 上的 $1";

@@ -41,7 +41,7 @@ await tests({
 				assert.equal(await readAt(), first);
 				await page.evaluate(() => delete document.hidden && document.dispatchEvent(new Event("visibilitychange")));
 				await page.waitForSelector("text=0 of 1 online");
-				assert.match(await words(page, ".health"), /No problems found\s+1 process is not responding/);
+				assert.match(await words(page, ".health.warning h2"), /1 process is not responding: gone/);
 				assert.doesNotMatch(await words(page), /Last seen just now/);
 				assert.equal(await page.locator("#disks [open] > summary:focus").count(), 1);
 				assert.notEqual(await readAt(), first);

@@ -143,8 +143,9 @@ END $$;
 
 CREATE OR REPLACE FUNCTION problems_of_registry() RETURNS TABLE (code text, detail text) LANGUAGE plpgsql STABLE AS $$
 BEGIN
-	RETURN QUERY SELECT 'writes_disabled', format('writes are disabled: the registry is in %s mode',
-		CASE WHEN maintenance THEN 'maintenance' ELSE 'read-only' END)
+	RETURN QUERY SELECT 'writes_disabled', CASE WHEN maintenance
+		THEN 'pulls and writes are disabled: the registry is in maintenance mode'
+		ELSE 'writes are disabled: the registry is in read-only mode' END
 	FROM registry_mode WHERE mode <> :MODE_NORMAL
 	UNION ALL
 	SELECT 'maintenance_prolonged', 'maintenance mode has been on since ' || rfc3339(maintenance_since)
