@@ -57,11 +57,13 @@ int await_issuer_sign_in_list(struct metadb *db, struct arena *a, int max, json_
 {
 	return await_db_objects(
 		db, a,
-		DB_READ("SELECT substring(i.url FROM '://([^/]*)') AS name, i.url AS issuer, "
-			"'/login/oidc/' || i.id AS \"url:url\", "
-			"json_strip_nulls(json_build_object('github', (SELECT true "
-			"FROM github_app g WHERE g.issuer_id = i.id))) AS \":json\" "
+		DB_READ("SELECT CASE WHEN g.github AND host <> 'github.com' "
+			"THEN 'GitHub (' || host || ')' ELSE host END AS name, "
+			"i.url AS issuer, '/login/oidc/' || i.id AS \"url:url\", "
+			"json_strip_nulls(json_build_object('github', g.github)) AS \":json\" "
 			"FROM issuer i JOIN issuer_sign_in s ON s.issuer_id = i.id "
+			"LEFT JOIN (SELECT issuer_id, true AS github FROM github_app) g "
+			"ON g.issuer_id = i.id, substring(i.url FROM '://([^/]*)') host "
 			"WHERE i.enabled ORDER BY i.url LIMIT $1",
 			max),
 		out);

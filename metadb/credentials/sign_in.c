@@ -10,7 +10,8 @@ constexpr int TRIES_EVERYWHERE_MAX = 100; /* for a login from all addresses */
 static void read_password(void *out, struct pg_rows *r, int row)
 {
 	*(struct password_row *)out = (struct password_row){
-		pg_int(r, row, 0), pg_null(r, row, 1) ? NULL : pg_text(r, row, 1)};
+		pg_int(r, row, 0), pg_null(r, row, 1) ? NULL : pg_text(r, row, 1),
+		pg_bool(r, row, 2)};
 }
 
 int await_password_find(struct metadb *db, struct arena *a, const char *login,
@@ -18,10 +19,9 @@ int await_password_find(struct metadb *db, struct arena *a, const char *login,
 {
 	return await_db_row(
 		db, a,
-		DB_READ("SELECT a.id, p.secret FROM account a LEFT JOIN "
+		DB_READ("SELECT a.id, p.secret, a.suspended_at IS NOT NULL FROM account a LEFT JOIN "
 			"account_password p ON p.account_id = a.id AND password_allowed(a.id) "
-			"WHERE a.login = $1 AND a.kind = 1 AND a.deleted_at IS NULL "
-			"AND a.suspended_at IS NULL",
+			"WHERE a.login = $1 AND a.kind = 1 AND a.deleted_at IS NULL",
 			login),
 		read_password, out);
 }

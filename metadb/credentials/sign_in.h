@@ -12,8 +12,9 @@
 struct password_row {
 	int64_t account_id;
 	const char *secret; /* NULL: no password is set, or the sign-in policy forbids it */
+	bool suspended;
 };
-/* Of an active user; ERR_NOT_FOUND. login is folded. */
+/* Of a user; ERR_NOT_FOUND. login is folded. */
 int await_password_find(struct metadb *db, struct arena *a, const char *login,
 			struct password_row *out) MUST_CHECK;
 /* The account whose password may be set with this one-time code. ERR_NOT_FOUND: unknown, used

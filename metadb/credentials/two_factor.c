@@ -10,6 +10,8 @@ int await_two_factor_get(struct metadb *db, struct arena *a, int64_t account_id,
 		DB_READ("SELECT f.secret IS NOT NULL AS enabled, "
 			"two_factor_required($1) AS required, "
 			"coalesce(cardinality(f.recovery_hashes), 0) AS recovery_codes_left, "
+			"EXISTS (SELECT FROM account_password WHERE account_id = $1) "
+			"AS _has_password, "
 			"f.secret AS _secret, floor(extract(epoch FROM now()))::bigint AS _now "
 			"FROM (SELECT) one LEFT JOIN two_factor f ON f.account_id = $1",
 			account_id),

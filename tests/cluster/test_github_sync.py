@@ -183,6 +183,17 @@ def test_member_has_roles_at_the_first_sign_in(app):
     wait_for("the roles remain", lambda: new not in world.members() and known not in world.shares("tools"))
 
 
+def test_sync_counts_as_verification_of_its_users(app):
+    local = app.cluster.new_user().login
+    [(other,)] = app.cluster.query("WITH i AS (INSERT INTO issuer (url, audience, algorithms) "
+                                   "VALUES ('https://id.example', 'x', 1) RETURNING id) "
+                                   "INSERT INTO issuer_sign_in (issuer_id, client_id, scopes, subject_claim, renewal) "
+                                   "SELECT id, 'x', 'openid', 'sub', true FROM i RETURNING issuer_id")
+    listed = app.cluster.query("SELECT login FROM accounts_unverified() JOIN account ON id = account_id")
+    app.cluster.query("DELETE FROM issuer WHERE id = %s", other)
+    assert (local,) in listed and (app.world.a,) not in listed
+
+
 def test_leaver_of_the_last_organization_is_blocked(app):
     world, github = app.world, app.github
     other, there = World(app.cluster, ""), github.another("other")

@@ -176,10 +176,13 @@ def test_every_wrong_way_is_answered_alike(cluster, person):
     cluster.query("UPDATE account SET suspended_at = now() WHERE login = %s RETURNING 1", gone.login)
     answers = [Browser(cluster).sign_in(login, password) for login, password in (
         (person.login, "wrong horse battery"), ("nobody-there", PASSWORD), (without.login, PASSWORD),
-        ("a--b", PASSWORD),        (gone.login, PASSWORD), ("acme", "x"), (person.login, "x" * 300))]
+        ("a--b", PASSWORD), (gone.login, "wrong horse battery"), ("acme", "x"), (person.login, "x" * 300))]
     for answer in answers:
         refused(answer, 401, "Incorrect username or password")
         assert answer.content == answers[0].content and "Set-Cookie" not in answer.headers
+    answer = Browser(cluster).sign_in(gone.login, PASSWORD)
+    refused(answer, 401, "This account is suspended")
+    assert "Set-Cookie" not in answer.headers
     for wrong in ({}, {"login": person.login}, {"password": "x"}, {"login": 1, "password": "x"}):
         refused(Browser(cluster).call("POST", "session", wrong), 422, "Validation Failed")
 

@@ -68,6 +68,9 @@ int await_api_profile(struct request *rq, const struct account *a, bool private,
 	if (factor != NULL)
 		json_object_set(*json, "two_factor_authentication",
 				json_object_get(factor, "enabled"));
+	if (factor != NULL && private)
+		json_object_set(*json, "has_password",
+				json_object_get(factor, "_has_password"));
 	json_object_update_new(*json,
 			       json_pack("{s:I, s:i, s:i, s:i}", "public_repos",
 					 (json_int_t)row_int(counts, "public"), "public_gists",

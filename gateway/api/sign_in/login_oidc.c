@@ -441,9 +441,9 @@ static int refuse_unknown(struct request *rq, int result, const struct issuer *i
 			why, url, offer);
 	}
 	return reply_error_by_kind(rq, DENIED,
-				   "%s authenticated you, but %s. A site administrator can "
-				   "release the username of a former user, or link an account "
-				   "to your identity: issuer %s, subject %s",
+				   "the identity provider %s authenticated you, but %s. A site "
+				   "administrator can release the username of a former user, "
+				   "or link an account to your identity: issuer %s, subject %s",
 				   i->url, why, i->url, c->subject);
 }
 

@@ -111,7 +111,8 @@ static int await_check_attempt(struct request *rq, const char *address,
 		return rc;
 	job.secret = at->row.secret;
 	rc = await_hash_job(rq->worker, &job);
-	at->correct = job.ok;
+	at->correct = job.ok && !at->row.suspended;
+	at->suspended = job.ok && at->row.suspended;
 	/* A sign-in gets its refund in the transaction that opens the session. */
 	return at->correct && at->signed_in ? await_sign_in_try_refund(db, counter, address)
 					    : rc;

@@ -22,6 +22,7 @@ struct password_attempt {
 	const json_t *body; /* of a sign-in, for the second factor */
 
 	bool correct;
+	bool suspended; /* instead of `correct`, if the account is suspended */
 	struct password_row row;
 	bool audited; /* as a directory user's failure */
 };

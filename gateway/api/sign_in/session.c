@@ -47,6 +47,19 @@ static int await_refuse_sign_in(struct request *rq, const char *login)
 			       "use your identity provider");
 }
 
+/* Only the correct password reveals a suspension. */
+static int await_refuse_suspended(struct request *rq, const struct password_attempt *attempt)
+{
+	struct actor who = {.remote = rq->client.remote};
+
+	if (!attempt->audited)
+		await_password_failed(rq->worker->metadb, &who, attempt->login);
+	reply_challenge_basic(rq);
+	return reply_api_error(rq, 401,
+			       "[sign_in_suspended] This account is suspended. Ask a site "
+			       "administrator to resume it");
+}
+
 /* The session would be refused as well, but only after it has used up a second factor. */
 static int await_check_transport(struct request *rq, int64_t account_id)
 {
@@ -130,6 +143,8 @@ int api_session_create(struct request *rq)
 		status = await_directory_sign_in(rq, &attempt);
 	if (status != 0)
 		return status;
+	if (attempt.suspended)
+		return await_refuse_suspended(rq, &attempt);
 	if (attempt.audited)
 		return await_refuse_sign_in(rq, NULL);
 	return attempt.correct ? await_open(rq, &attempt) : await_refuse_sign_in(rq, login);

@@ -213,14 +213,24 @@ page(t.accountPages[here], async ({user, sign_in: ways}) => {
 	if (user === null) return redirectTo(signInAddress());
 	const title = accountHeader(here);
 	if (here === "profile") return [title, await profile()];
-	const [twoFactor] = await Promise.all([twoFactorCard(user.login, drawSessions), drawSessions()]);
 	const github = ways.issuers.find(one => one.github);
+	const [{data: {has_password}}, identities, twoFactor] = await Promise.all([
+		api("user"),
+		github && api("user/identities?per_page=100"),
+		twoFactorCard(user.login, drawSessions),
+		drawSessions(),
+	]);
+	const linked = identities?.data.find((/** @type {Api.Identity} */ one) => one.issuer === github?.issuer);
 	const link = el("a", {class: "button", href: `${github?.url}?account=link&return_to=/settings/security`}, s.linkGitHub);
 	return [
 		title,
-		card(t.password, [el("p", {class: "quiet"}, ways.password ? s.passwordWhy : s.passwordsOff), password()]),
-		twoFactor,
-		github && card("GitHub", [el("p", {class: "quiet"}, s.linkGitHubWhy), link]),
+		card(t.password, [
+			el("p", {class: "quiet"}, !ways.password ? s.passwordsOff : has_password ? s.passwordWhy : s.noPassword),
+			has_password && password(),
+		]),
+		// A second factor protects only local and LDAP passwords.
+		(has_password || ways.directories.length > 0) && twoFactor,
+		github && card("GitHub", linked ? el("p", null, s.linked(linked.subject)) : [el("p", {class: "quiet"}, s.linkGitHubWhy), link]),
 		card(s.sessions, [el("p", {class: "quiet"}, s.sessionsWhy), sessions]),
 		card(s.groups, ownGroups()),
 	];

@@ -79,7 +79,7 @@ function signIn({sign_in: ways, read_only_reason: reason}) {
 			async () => {
 				const body = {login: login.value.trim(), password: password.value};
 				await openSession(body).catch((/** @type {ApiError} */ error) => {
-					if (error.status === 401) throw new ApiError(t.wrongPassword, 401);
+					if (error.status === 401 && error.code !== "sign_in_suspended") throw new ApiError(t.wrongPassword, 401);
 					if (!error.errors?.some(one => one.field === "new_account")) throw error;
 					const create = () => openSession({...body, new_account: true});
 					showDialog(texts.nameTaken, el("p", null, error.message), texts.newAccount, create);

@@ -10,7 +10,8 @@ const {content, dataset} = /** @type {HTMLMetaElement} */ (document.querySelecto
  */
 function linked(word) {
 	if (!word.startsWith(`${dataset.base}/login/`)) return word;
-	return el("a", {href: word}, word.startsWith(`${dataset.base}/login/oidc/github`) ? texts.thisPage : word);
+	if (!word.startsWith(`${dataset.base}/login/oidc/github`)) return el("a", {href: word}, word);
+	return el("a", {href: word}, word.endsWith("=link") ? texts.linkPage : texts.newPage);
 }
 
 page(texts.title, async () => el("div", {class: "empty"},

@@ -7,6 +7,7 @@ export const s = {
 
 	changePassword: "Change password",
 	passwordsOff: "Password sign-in is turned off. Only emergency accounts can use and change a password.",
+	noPassword: "Your account has no local password. If you need one, ask a site admin for a password link.",
 	passwordWhy: "Use at least 10 characters. Changing your password signs out all your other sessions.",
 	wrongPassword: "The password is incorrect, or your account has no password.",
 	oldPassword: "Current password",
@@ -15,6 +16,7 @@ export const s = {
 	groups: "Groups",
 	linkGitHub: "Link a GitHub account",
 	linkGitHubWhy: "If you do not sign in with GitHub yet, link your GitHub account to sign in with it and to get its roles.",
+	linked: (/** @type {string} */ id) => `Your account is linked to the GitHub user with the ID ${id}.`,
 	showGroups: "Show the groups that your identity provider last reported",
 	noIdentity: "Your account is not linked to an identity provider.",
 	sessions: "Sessions",

@@ -7,6 +7,7 @@ export const s = {
 
 	changePassword: "更改密码",
 	passwordsOff: "密码登录已关闭。只有应急账户可以使用和更改密码。",
+	noPassword: "您的账户没有本地密码。如有需要，请向站点管理员索取密码链接。",
 	passwordWhy: "至少 10 个字符。您的其他登录会话都会结束。",
 	wrongPassword: "密码错误，或者您的账户没有密码。",
 	oldPassword: "当前密码",
@@ -15,6 +16,7 @@ export const s = {
 	groups: "用户组",
 	linkGitHub: "关联 GitHub 账户",
 	linkGitHubWhy: "如果您尚未使用 GitHub 登录，关联后即可用它登录并获得相应角色。",
+	linked: (/** @type {string} */ id) => `您的账户已关联 ID 为 ${id} 的 GitHub 用户。`,
 	showGroups: "显示身份提供商上次报告的用户组",
 	noIdentity: "您的账户未关联身份提供商。",
 	sessions: "登录会话",

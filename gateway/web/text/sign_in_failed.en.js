@@ -2,6 +2,7 @@
 
 export const texts = {
 	title: "Sign-in did not complete",
-	thisPage: "this page",
+	linkPage: "the linking page",
+	newPage: "the sign-up page",
 	back: "Back to sign-in",
 };

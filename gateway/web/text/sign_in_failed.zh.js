@@ -2,6 +2,7 @@
 
 export const texts = {
 	title: "未能登录",
-	thisPage: "此页面",
+	linkPage: "关联页面",
+	newPage: "注册页面",
 	back: "返回登录页",
 };

@@ -9,7 +9,7 @@ const authorize = page => page.click(`form:has([name=login][value=${person}]) bu
 async function signIn(page, address) {
 	await page.context().clearCookies();
 	await go(page, address);
-	await page.click(`main a:has-text('${new URL(github).host}')`);
+	await page.click(`main a:has-text('GitHub (${new URL(github).host})')`);
 	await authorize(page);
 }
 
@@ -27,6 +27,7 @@ async function refused(page) {
 	await page.waitForSelector(`text=${given.text}`);
 	const links = await page.locator("main a").evaluateAll(all => all.map(a => a.href.replace(/.*[=/]/, "")));
 	assert.deepEqual(links, given.text.includes("already exists") ? ["link", "new", "login"] : ["login"]);
+	assert.equal(new Set(await page.locator("main a").allInnerTexts()).size, links.length);
 	assert.deepEqual(await layoutFaults(page), []);
 	await go(page, "/settings/security");
 	assert.equal(new URL(page.url()).pathname, "/login");
@@ -58,6 +59,8 @@ async function connect(page) {
 	await page.click(`text=Link to ${login}`);
 	await authorize(page);
 	await page.waitForURL("**/settings/security");
+	await page.waitForSelector("text=Your account is linked to the GitHub user");
+	assert.equal(await page.locator("text=Link a GitHub account").count(), 0);
 
 	// This session comes from GitHub.
 	await go(page, "/admin/github");
