@@ -211,7 +211,6 @@ export function why() {
 	const form = el("form", {class: "line"}, input, found, el("button", {type: "submit"}, s.explain));
 	const listAll = async () =>
 		showInfo(t.accountPages.access, (await import("./effective_access.js")).accessList(`${path}/access/effective`));
-	// A link and a dialog also work while the settings are disabled, as they are for an auditor.
 	form.append(el("a", {class: "button", href: "#why", click: listAll}, s.everyone));
 	return [el("p", {class: "quiet"}, s.whyWhat), onSubmit(form, wrong, check, {"explained.404": t.noSuchUser}), wrong, answer];
 }

@@ -16,8 +16,11 @@ function input(name, attributes, tag = "input") {
 /** @param {Api.GitHubOrganization[]} organizations */
 const names = organizations => organizations.map(one => one.name).join(", ");
 
+/** A message without a translation stays in English. @param {string} text */
+const translated = text => texts.problems.reduce((result, [phrase, words]) => result.replace(phrase, words), text);
+
 /** @param {string[]} problems */
-const problemList = problems => notice("warning", el("ul", null, problems.map(text => el("li", null, text))));
+const problemList = problems => notice("warning", el("ul", null, problems.map(text => el("li", null, translated(text)))));
 
 /**
  * Tests the settings, and stores them only if the test passes.

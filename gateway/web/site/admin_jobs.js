@@ -1,6 +1,6 @@
 // /admin/jobs: starts a consistency check or a forge sync, and lists the keeper's background jobs.
 import {admin, adminPage} from "./admin";
-import {ago, badge, card, count, el, fill, notice, showToast, t, table, whileBusy} from "./core.js";
+import {ago, badge, card, count, el, fill, manualLink, notice, showToast, t, table, whileBusy} from "./core.js";
 import {texts} from "../text/admin_jobs";
 
 const POLL_MS = 2000;
@@ -11,7 +11,8 @@ function checkResult({clean, findings, partitions, copies, checks, warnings, lef
 	const lines = (/** @type {object} */ counts, /** @type {string} */ label) =>
 		Object.entries(counts)
 			.filter(([, n]) => n > 0)
-			.map(([name, n]) => el("p", null, badge(label), " ", el("code", null, name), ` ${count(n)}`));
+			.map(([name, n]) => el("p", null, badge(label), " ", texts.warnings[name]?.(count(n)) ??
+				[el("code", null, name), ` ${count(n)} `, manualLink("troubleshooting.md#consistency-check-findings")]));
 	const summary = texts.summary(count(findings), count(partitions), count(copies));
 	const details = [...lines(checks, texts.finding), ...lines(warnings, texts.warning)];
 	const leftovers = leftover_access.map(({description, run_by, command}) =>

@@ -173,15 +173,24 @@ async function register({login, type}, name, call) {
 	return name;
 }
 
+/** @param {Api.Account} owner @param {string} name */
+const packagePath = ({type, login}, name) =>
+	`${type === "Organization" ? "orgs" : "users"}/${login}/packages/container/${encodeURIComponent(name)}`;
+
+/** Follows a rename of the package, because an alias rejects pushes. @param {Api.Account} owner @param {string} name @param {Call} call */
+async function currentName(owner, name, call) {
+	const found = (await call(packagePath(owner, name)).catch(() => null))?.data;
+	return found?.owner.login === owner.login ? /** @type {string} */ (found.name) : name;
+}
+
 /**
- * Registers a repository, and returns a notice if its jobs cannot yet push to the package of the same name.
- * @param {Api.Account} owner @param {string} name @param {Call} call
+ * Registers a repository, and returns a notice if its jobs cannot yet push to the package.
+ * @param {Api.Account} owner @param {string} name @param {string} packageName @param {Call} call
  * @param {Set<string>} missing receives the package's name if the first push must create it
  */
-async function prepareRepository(owner, name, call, missing) {
-	const packageName = name.toLowerCase(),
-		image = `${owner.login}/${packageName}`,
-		own = `${owner.type === "Organization" ? "orgs" : "users"}/${owner.login}/packages/container/${packageName}`,
+async function prepareRepository(owner, name, packageName, call, missing) {
+	const image = `${owner.login}/${packageName}`,
+		own = packagePath(owner, packageName),
 		path = `${own}/access/actions`;
 	const search = new URLSearchParams({owner: owner.login, q: packageName, per_page: "100"});
 	const [registered, current, grants, listed] = await Promise.all([
@@ -205,6 +214,7 @@ async function prepareRepository(owner, name, call, missing) {
 			el("p", null, texts.askOwner(owner.login, repository)),
 			!registered && command(`packhouse repo add ${repository}`),
 			!mayPush && command(`packhouse access grant ${image} write --actions ${registered ?? name}`),
+			!registered && el("p", null, texts.registerPage(owner.type === "Organization")),
 		);
 	if (!registered || !grants) return commands();
 	const grant = () =>
@@ -314,8 +324,10 @@ export async function setUpCi(issuers, call) {
 			...ruleWarnings(data, known, claims, position),
 		];
 		const missing = new Set(options.register ? [`${owner.login}/*`] : []);
+		const image = isPattern() ? null : await currentName(owner, name.toLowerCase(), call);
+		if (image && image !== name.toLowerCase()) notices.push(el("p", null, texts.renamed(name.toLowerCase(), image)));
 		for (const one of isPattern() ? new Set(splitList(names.value)) : [name])
-			notices.push(await prepareRepository(owner, one, call, missing));
+			notices.push(await prepareRepository(owner, one, image ?? one.toLowerCase(), call, missing));
 		if (missing.size > 0 && owner.type === "Organization" &&
 			(await call(`orgs/${owner.login}`)).data.members_can_create_packages === false)
 			notices.unshift(notice(
@@ -325,7 +337,6 @@ export async function setUpCi(issuers, call) {
 			));
 		if (isPattern())
 			notices.push(el("p", null, (options.register ? texts.automatic : texts.others)(owner.login)));
-		const image = isPattern() ? null : name.toLowerCase();
 		return {job: {audience: data.audience, owner: owner.login, name: image, branch: branchName}, notices};
 	};
 	const {job, notices} = await showDialog(

@@ -159,7 +159,7 @@ export function organizationPage(here, load, draw, nameOf) {
 		const renamed = await newLoginOf(org, state);
 		if (renamed) return redirectTo(segments.with(2, renamed).join("/") + location.search);
 		// A site admin can manage every organization, but only in an elevated session.
-		if (!member && here in OWNERS && state.user.elevation?.expires_at === null) return (await import("./admin.js")).elevationForm(state);
+		if (!member && (here in OWNERS || !audits) && state.user.elevation?.expires_at === null) return (await import("./admin.js")).elevationForm(state);
 		if (!(member || audits) || absent) return notFoundPage();
 		const mayChange = state.read_only === null && (here in OWNERS && audits ? owner : member);
 		const action = el("div"),

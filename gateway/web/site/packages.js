@@ -272,15 +272,21 @@ async function dashboardPage(state, login, header) {
 		home && isNewcomer(state),
 	]);
 	const [attention, ...sections] = dashboard(loaded, login, quota),
-		empty = loaded.activity.package_count === 0;
+		empty = loaded.activity.package_count === 0,
+		audits = home && state.user?.auditor;
 	return [
 		header || el("div", {class: "title"}, el("h1", null, texts.dashboard), ownerLinks(state)),
 		ssoNotices(state),
 		attention,
 		steps,
-		newcomer && !steps && !empty && firstPush(login, login),
+		audits && card(texts.auditor, [
+			el("p", {class: "quiet"}, texts.auditorWhy),
+			el("nav", {class: "places", "aria-label": texts.auditor},
+				Object.entries(texts.auditorPages).map(([path, text]) => el("a", {href: `/admin/${path}`}, text))),
+		]),
+		newcomer && !steps && !empty && !audits && firstPush(login, login),
 		sections,
-		empty && !steps && (await emptyState(state)),
+		empty && !steps && !audits && (await emptyState(state)),
 	];
 }
 

@@ -233,8 +233,7 @@ export async function remoteDetails(path, listAddress, isOwner) {
 	remote = await load();
 	const usage = remote.mode === "cache" ? await cacheUsage(remote) : [];
 	const selects = [remote.packages, remote.tags, remote.delay_tags].some(list => list?.some(one => one !== "*"));
-	const {user, owned_organizations} = await session;
-	const mayCount = !user?.auditor || ["user", ...owned_organizations.map(org => `orgs/${org}`)].some(own => path.startsWith(`${own}/`));
+	const mayCount = !(await session).user?.auditor || (await isOwner);
 	const matches =
 		selects &&
 		mayCount &&

@@ -1,7 +1,7 @@
 // /organizations/ORG/settings/remotes and /settings/remotes: an account's cache or replication rules. `remote` in the
 // URL selects one of them, and `user` lets a site admin open those of another user.
 import {accountHeader, api, command, el, icon, page, redirectTo, session, showInfo, showToast, signInAddress, t, whileBusy} from "./core.js";
-import {org, organizationPage} from "./organization";
+import {loadOrganization, org, organizationPage} from "./organization";
 import {remoteTable} from "./remote";
 import {ownerOnlyNotice, remoteDetails} from "./remote_details";
 import {texts} from "../text/remotes";
@@ -28,11 +28,10 @@ async function offerOrganization() {
 		]);
 }
 
-/** False for a site admin who manages the account without owning it. The session lists at most 100 organizations. */
+/** False for a site admin or an auditor who opens the account without owning it. */
 async function isOwner() {
-	const {user: me, organizations, owned_organizations} = await session;
-	if (OWN) return [undefined, me?.login].includes(user?.toLowerCase());
-	return !me?.site_admin || owned_organizations.includes(org) || organizations.length >= 100;
+	if (OWN) return [undefined, (await session).user?.login].includes(user?.toLowerCase());
+	return (await loadOrganization())?.viewer.role === "admin";
 }
 
 /** @param {Api.Remote["mode"]} mode @param {Api.Remote[]} remotes */

@@ -2,7 +2,7 @@
 // the user, and the roles that users and teams have on each.
 import {
 	accountHeader, api, badge, card, changeDialog, choice, dangerZone, el, field, fill, icon, list, loadInto, page,
-	pager, redirectTo, savedChoice, sendChange, session, settingRow, showDialog, signInAddress, t, table,
+	pager, redirectTo, savedChoice, sendChange, session, settingRow, showDialog, showInfo, signInAddress, t, table,
 } from "./core.js";
 import {refuseExisting} from "./grants";
 import {allPages, firstPageNote} from "./paging";
@@ -178,6 +178,18 @@ function identityCard(repository, identities, {mayChange, again}) {
 	]);
 }
 
+/** The new owner is the user or one of their organizations. @param {Api.Repository} repository */
+async function transfer({full_name: full, name, owner}) {
+	const {user, organizations} = await session,
+		others = [user?.login, ...organizations].filter(login => login !== owner.login);
+	if (others.length === 0) return showInfo(texts.transfer, el("p", null, texts.noOtherOwner));
+	const select = el("select", {id: "new-owner", name: "new_owner", required: true},
+		el("option", {value: ""}, texts.chooseOwner), others.map(login => el("option", null, login)));
+	const request = () => ({method: "POST", path: `repos/${full}/transfer`, body: {new_owner: select.value}});
+	await changeDialog(texts.transfer, field(texts.newOwner, select), texts.transfer, request, {name});
+	return location.replace(`${select.value === user?.login ? "/settings" : `/orgs/${select.value}`}/repositories/${name}`);
+}
+
 /** @param {any} found from load() @param {Scene} scene */
 function drawRepository({owner, repository, users, teams, packages, identities}, scene) {
 	const {full_name: full, name, description, source_url: source} = repository,
@@ -209,6 +221,8 @@ function drawRepository({owner, repository, users, teams, packages, identities},
 		pages(Math.max(users?.last ?? 1, teams?.last ?? 1)),
 		manages &&
 			dangerZone(
+				settingRow(texts.transfer, texts.transferWhy,
+					el("button", {type: "button", class: "danger", click: () => transfer(repository)}, `${texts.transfer}…`)),
 				settingRow(texts.delete, texts.deleteWhy, el("button", {type: "button", class: "danger", click: remove}, `${texts.delete}…`)),
 			),
 	];

@@ -49,13 +49,16 @@ const GUIDES = {
 const top = el("div"),
 	sections = el("fieldset", {class: "settings"});
 
+/** @param {string} id */
+function cardOf(id) {
+	const title = id === "visibility" ? t.visibility : /** @type {any} */ (s)[id];
+	return Object.assign(card(title, CARDS[id](), GUIDES[id] && manualLink(GUIDES[id])), {id});
+}
+
 export async function draw() {
 	fill(
 		sections,
-		Object.entries(CARDS).map(([id, content]) => {
-			const title = id === "visibility" ? t.visibility : /** @type {any} */ (s)[id];
-			return Object.assign(card(title, content(), GUIDES[id] && manualLink(GUIDES[id])), {id});
-		}),
+		Object.keys(CARDS).filter(id => id !== "why" || !sections.disabled).map(cardOf),
 		// A cached package cannot be renamed or transferred.
 		dangerZone(Object.entries(about.remote ? {delete: deletion} : DANGERS).map(([id, row]) => Object.assign(row(), {id}))),
 	);
@@ -281,5 +284,7 @@ page(`${t.settings} · ${full}`, async state => {
 	sections.disabled = !allowed;
 	await draw();
 	setTimeout(() => document.getElementById(location.hash.slice(1))?.scrollIntoView());
-	return [top, !allowed && notice("warning", reason), sections];
+	// Checking access changes nothing, so it stays outside the disabled settings.
+	const auditing = state.user.auditor && about.viewer.role !== "admin";
+	return [top, !allowed && [auditing ? notice("", s.auditing) : notice("warning", reason), cardOf("why")], sections];
 });

@@ -188,7 +188,7 @@ function row(user, self) {
 		),
 		usageCells(user),
 		el("td", {class: "time", "data-label": u.lastSignIn}, user.last_sign_in_at && ago(user.last_sign_in_at, "short")),
-		el("td", {class: "time"}, ago(user.created_at, "short")),
+		el("td", {class: "time", "data-label": u.since}, ago(user.created_at, "short")),
 		el("td", {class: "act"}, menu(user, self)),
 	);
 }

@@ -1,6 +1,8 @@
 // The English texts of site/admin_github.js.
 
 export const texts = {
+	/** @type {[RegExp, string][]} */
+	problems: [],
 	why: "With one GitHub App, members sign in with GitHub, their teams and repository roles follow it, and workflows push without a secret.",
 	none: "GitHub is not connected.",
 	connectTitle: "Connect to GitHub",

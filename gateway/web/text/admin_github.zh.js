@@ -1,6 +1,19 @@
 // The Chinese texts of site/admin_github.js.
 
 export const texts = {
+	/** @type {[RegExp, string][]} */
+	problems: [
+		[/^(\S+) is unreachable.*/, "无法访问 $1，或其响应无效。原因见网关日志。"],
+		[/^(\S+) responded with the status (\d+);.*/, "$1 返回了状态码 $2。请检查 URL 和 App ID。"],
+		[/^GitHub did not accept the client ID.*\(status (.*)\);.*/, "GitHub 不接受此客户端 ID 和客户端密钥（状态码 $1）。请在 App 的设置中复制 ID 并生成密钥。"],
+		[/^GitHub did not accept the App ID.*/, "GitHub 不接受此 App ID 和私钥。请确认两者属于同一个 App，且本服务器的时钟正确。"],
+		[/^the client ID is not that of the App (\d+)$/, "此客户端 ID 不属于 App $1。"],
+		[/^the name (\S+) belongs to another organization \(ID (\d+)\).*/, "名称 $1 属于另一个组织（ID $2）。请更正 ID，或在拥有该 ID 的组织中安装 App。"],
+		[/^the App is not installed in (\S+); install it at (\S+)$/, "$1 尚未安装此 App。请在 $2 安装。"],
+		[/^the App lacks the permission "(.*)" in (\S+);.*/, "App 在 $2 中缺少权限“$1”。请在 App 的设置中添加，并在组织的设置中接受此更改。"],
+		[/^the App is suspended in (\S+);.*/, "App 在 $1 中已被暂停。请在组织的设置中恢复。"],
+		[/^the App sees only some repositories of (\S+);.*/, "App 只能访问 $1 的部分代码仓库。请在其安装设置中选择“All repositories”。"],
+	],
 	why: "只需一个 GitHub App，成员即可用 GitHub 登录，团队和代码仓库角色随之同步，工作流无需密钥即可推送。",
 	none: "尚未连接 GitHub。",
 	connectTitle: "连接 GitHub",

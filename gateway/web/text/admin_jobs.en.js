@@ -25,6 +25,12 @@ export const texts = {
 		`Findings: ${n}. Partitions compared: ${parts}. Replicas compared: ${copies}.`,
 	finding: "Finding",
 	warning: "Warning",
+	/** @type {Record<string, (n: string) => string>} */
+	warnings: {
+		postgresql_has_no_synchronous_standby: () => "The layers are replicated, but the database is not. Back it up.",
+		partition_owes_copies: n => `Partitions that are still missing replicas: ${n}`,
+		leftover_access: n => `Leftover permissions to review: ${n}`,
+	},
 	omitted: (/** @type {string} */ n) => `Lines omitted: ${n}`,
 	notLoaded: "The state could not be loaded. Reload the page.",
 	state: "State",

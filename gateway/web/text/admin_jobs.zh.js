@@ -64,6 +64,12 @@ export const texts = {
 		`发现 ${n} 个问题。已比对 ${parts} 个分区、${copies} 个副本。`,
 	finding: "问题",
 	warning: "警告",
+	/** @type {Record<string, (n: string) => string>} */
+	warnings: {
+		postgresql_has_no_synchronous_standby: () => "镜像层有副本，但数据库没有。请备份数据库。",
+		partition_owes_copies: n => `仍缺少副本的分区：${n}`,
+		leftover_access: n => `需要检查的遗留权限：${n}`,
+	},
 	omitted: (/** @type {string} */ n) => `已省略 ${n} 行`,
 	notLoaded: "无法加载状态，请刷新页面。",
 	state: "状态",

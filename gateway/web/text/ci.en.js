@@ -43,6 +43,10 @@ export const texts = {
 	granted: (/** @type {string} */ repository, /** @type {string} */ name) => `The jobs of ${repository} can now push to ${name}.`,
 	askOwner: (/** @type {string} */ owner, /** @type {string} */ repository) =>
 		`The rules are saved, but your account could not check whether the jobs of ${repository} can push. If they cannot, someone who manages ${owner} must run:`,
+	registerPage: (/** @type {boolean} */ organization) =>
+		`They can also select Register repository under ${organization ? "the organization's" : "Settings >"} Repositories.`,
+	renamed: (/** @type {string} */ name, /** @type {string} */ current) =>
+		`The package ${name} was renamed to ${current}, so the file below pushes to that name.`,
 	others: (/** @type {string} */ owner) =>
 		`The same file works in each repository. To add another one, repeat this setup or run “packhouse repo add ${owner}/NAME”.`,
 	automatic: (/** @type {string} */ owner) =>

@@ -39,6 +39,10 @@ export const texts = {
 	granted: (/** @type {string} */ repository, /** @type {string} */ name) => `${repository} 的作业现在可以向 ${name} 推送。`,
 	askOwner: (/** @type {string} */ owner, /** @type {string} */ repository) =>
 		`规则已保存，但您的账户无法确认 ${repository} 的作业能否推送。如果不能，${owner} 的管理者必须运行：`,
+	registerPage: (/** @type {boolean} */ organization) =>
+		`也可以在${organization ? "组织" : "个人设置"}的“代码仓库”页面注册该代码仓库。`,
+	renamed: (/** @type {string} */ name, /** @type {string} */ current) =>
+		`软件包 ${name} 已重命名为 ${current}，因此下面的文件会推送到新名称。`,
 	others: (/** @type {string} */ owner) =>
 		`同一文件适用于每个代码仓库。如需添加其他代码仓库，请重复此设置，或运行“packhouse repo add ${owner}/NAME”。`,
 	automatic: (/** @type {string} */ owner) =>

@@ -3,6 +3,9 @@ export const texts = {
 	hidden: (/** @type {string} */ org) =>
 		`${org} requires single sign-on. Its private and internal packages are hidden until you sign in.`,
 	dashboard: "Dashboard",
+	auditor: "You are an auditor",
+	auditorWhy: "You can read the settings, reports and logs of every account.",
+	auditorPages: {packages: "All packages", security: "Security", access: "Effective access", "audit-log": "Audit log"},
 	sort: "Order",
 	created: "Created",
 	sortBy: (/** @type {string} */ column) => `Sort: ${column}`,

@@ -2,6 +2,9 @@
 export const texts = {
 	hidden: (/** @type {string} */ org) => `${org} 要求单点登录：其非公开的软件包已隐藏。`,
 	dashboard: "仪表板",
+	auditor: "您是审计员",
+	auditorWhy: "您可以查看所有账户的设置、报告和日志。",
+	auditorPages: {packages: "所有软件包", security: "安全", access: "有效访问权限", "audit-log": "审计日志"},
 	sort: "排序",
 	created: "创建时间",
 	sortBy: (/** @type {string} */ column) => `排序：${column}`,

@@ -37,6 +37,7 @@ export const s = {
 	why: "Check access",
 	everyone: "List everyone with access",
 	whyWhat: "See what a user can do with this package, and why.",
+	auditing: "As an auditor, you can read these settings, but not change them.",
 	explain: "Check",
 
 	actions: "Manage Actions access",

@@ -37,6 +37,7 @@ export const s = {
 	why: "权限检查",
 	everyone: "列出所有访问者",
 	whyWhat: "某人可以做什么，依据是什么？",
+	auditing: "作为审计员，您可以查看这些设置，但不能更改。",
 	explain: "检查",
 
 	actions: "管理 Actions 访问权限",

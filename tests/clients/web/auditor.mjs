@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import {given, go, open, submitDialog, tests, words} from "./client.mjs";
 
-const READING = /^(|Details|Search|Show pulls|Filter|By upgrade|All findings|Components|Copy.*|Export.*|.*CSV|.*JSON)$/;
+const READING = /^(|Check|Details|Search|Show pulls|Filter|By upgrade|All findings|Components|Copy.*|Export.*|.*CSV|.*JSON)$/;
 
 await tests({
 	async "a site admin appoints an auditor, who reads every page"() {
