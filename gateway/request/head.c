@@ -73,8 +73,12 @@ bool api_head_same(struct request *rq, const char *text, size_t len)
 	hasher_digest(&h, &digest);
 	digest_text(&digest, tag);
 	reply_header(rq, "ETag", "W/\"%s\"", tag);
-	/* Rights are checked at each request, so caches must revalidate. */
-	reply_allow_caching(rq, CACHING_PRIVATE);
+	/*
+	 * Rights are checked at each request, so caches must revalidate. Browsers skip that after
+	 * Back, so they may store nothing.
+	 */
+	if (request_header(rq, "Authorization") != NULL)
+		reply_allow_caching(rq, CACHING_PRIVATE);
 	reply_header(rq, "Vary", "Accept, Accept-Encoding, Authorization, Cookie");
 	return etag_listed(request_header(rq, "If-None-Match"), tag);
 }

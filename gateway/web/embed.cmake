@@ -8,7 +8,7 @@ file(REMOVE_RECURSE "${work}")
 file(COPY "${DIR}/text/" DESTINATION "${work}" NO_SOURCE_PERMISSIONS FILES_MATCHING PATTERN errors.*.json) # for message.c
 
 file(GLOB entries RELATIVE "${DIR}/site" "${DIR}/site/*.js" "${DIR}/site/*.css")
-list(REMOVE_ITEM entries components.js forms.js frame.js access.js disks.js) # parts of core.js, settings.js and health.js
+list(REMOVE_ITEM entries components.js forms.js frame.js redraw.js access.js disks.js) # parts of core.js, settings.js and health.js
 file(GLOB languages RELATIVE "${DIR}/text" "${DIR}/text/core.*.js")
 list(TRANSFORM languages REPLACE "^core\\.(.*)\\.js$" "\\1")
 foreach(language ${languages})

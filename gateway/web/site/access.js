@@ -7,7 +7,7 @@ import {refuseExisting} from "./grants";
 import {allPages} from "./paging";
 import {reasonText} from "./reason";
 import {repositoryIn} from "./repository";
-import {about, button, draw, owner, path, repositoryFinder, save} from "./settings";
+import {about, button, owner, path, repositoryFinder, saved} from "./settings";
 import {s} from "../text/settings";
 
 const ROLES = ["read", "write", "admin"].map(role => /** @type {[string, string]} */ ([role, s.roles[role]]));
@@ -30,7 +30,7 @@ async function addGrant(field, where, role) {
 
 /** @param {Grant} grant */
 function grantRow({name: who, note, role, path: where}) {
-	const change = (/** @type {string} */ wanted) => save(() => sendChange(s.roleOf(who), grant(where, wanted)));
+	const change = (/** @type {string} */ wanted) => sendChange(s.roleOf(who), grant(where, wanted));
 	const remove = () => sendChange(`${s.removeFrom(who)}?`, {method: "DELETE", path: `${path}/${where}`}, {action: t.remove});
 	return el(
 		"li",
@@ -42,7 +42,7 @@ function grantRow({name: who, note, role, path: where}) {
 				null,
 				savedChoice(s.roleOf(who), ROLES, role, change),
 			),
-		button(t.remove, () => save(remove), {"aria-label": s.removeFrom(who)}),
+		button(t.remove, () => remove().then(saved), {"aria-label": s.removeFrom(who)}),
 	);
 }
 
@@ -55,7 +55,7 @@ function grantList(grants, total, [input, ...rest], pathOf, withRole) {
 	const role = choice(s.role, ROLES, "read", () => undefined),
 		wrong = el("p", {class: "wrong", role: "alert"}),
 		submit = el("button", {type: "submit"}, s.add);
-	const add = () => save(async () => addGrant(input.id, await pathOf(input.value.trim()), withRole ? role.value : null));
+	const add = async () => addGrant(input.id, await pathOf(input.value.trim()), withRole ? role.value : null).then(saved);
 	const unknown = (/** @type {string} */ text) =>
 		input.id !== "grantee" ? t.noSuchRepository(text) : unknownGrantee(text);
 	return [
@@ -159,16 +159,16 @@ function patternRoles() {
 
 export function access() {
 	const {inherits, repository} = about.access;
-	/** @param {boolean} inherit */
-	const turn = inherit => {
-		draw(); // as it is, until it is changed
+	/** @param {Event} event @param {boolean} inherit */
+	const turn = (event, inherit) => {
+		event.preventDefault(); // the old choice stays until it is changed
 		changeDialog(
 			inherit ? s.asIn(repository.full_name) : s.ownList,
 			inherit && s.inheritWhy,
 			t.save,
 			{method: "PUT", path: `${path}/access/inherit`, body: {inherit}},
 			{danger: false},
-		).then(() => save());
+		).then(saved);
 	};
 	/** @param {boolean} inherit @param {string} text */
 	const option = (inherit, text) =>
@@ -179,7 +179,7 @@ export function access() {
 				type: "radio",
 				name: "inherit",
 				checked: inherits === inherit,
-				change: () => turn(inherit),
+				click: (/** @type {Event} */ event) => inherit !== inherits && turn(event, inherit),
 			}),
 			text,
 		);

@@ -20,7 +20,7 @@ import {
 	whileBusy,
 } from "./core.js";
 import {allPages} from "./paging";
-import {patchEdited} from "./edits";
+import {editedValues} from "./edits";
 import {groupsOf} from "./identity_groups";
 import {twoFactorCard} from "./two_factor";
 import {s} from "../text/account";
@@ -49,14 +49,14 @@ async function profile() {
 		],
 		t.save,
 		async () => {
-			await patchEdited("user", {name: made.querySelector("#name"), email: made.querySelector("#email")});
+			await api("user", {method: "PATCH", body: editedValues({name: made.querySelector("#name"), email: made.querySelector("#email")})});
 			dirty = false;
 			showToast(t.saved);
 		},
 		{"email.already_exists": s.emailTaken},
 	);
 	made.addEventListener("input", () => (dirty = true));
-	guardUnsaved(() => dirty);
+	guardUnsaved(() => dirty && made.isConnected);
 	return card(t.accountPages.profile, [el("p", {class: "quiet"}, s.profileWhy), made]);
 }
 
@@ -81,7 +81,6 @@ function password() {
 			await api("user/password", {method: "PUT", body});
 			made.reset();
 			showToast(s.passwordChanged);
-			drawSessions();
 		},
 		{"old.403": s.wrongPassword},
 	);
@@ -116,12 +115,6 @@ function browserOf(agent) {
 	return name && system ? s.onSystem(name, system) : (name ?? (agent.slice(0, 80) || s.unknownBrowser));
 }
 
-const sessions = el("div");
-
-function drawSessions() {
-	return loadInto(sessions, async () => sessionTable(await allPages("user/sessions?per_page=100")));
-}
-
 /** @param {Api.Session} session */
 function row(session) {
 	const end = el(
@@ -132,7 +125,6 @@ function row(session) {
 				whileBusy(end, async () => {
 					await api(`user/sessions/${session.id}`, {method: "DELETE"});
 					showToast(s.ended);
-					await drawSessions();
 				}).catch(error => showToast(error.message)),
 		},
 		s.end,
@@ -173,10 +165,7 @@ function sessionTable(all) {
 					});
 			},
 			{danger: true},
-		).then(() => {
-			showToast(s.ended);
-			drawSessions();
-		});
+		).then(() => showToast(s.ended));
 	return [
 		table(
 			[
@@ -213,12 +202,13 @@ page(t.accountPages[here], async ({user, sign_in: ways}) => {
 	if (user === null) return redirectTo(signInAddress());
 	const title = accountHeader(here);
 	if (here === "profile") return [title, await profile()];
+	const sessions = el("div");
 	const github = ways.issuers.find(one => one.github);
 	const [{data: {has_password}}, identities, twoFactor] = await Promise.all([
 		api("user"),
 		github && api("user/identities?per_page=100"),
-		twoFactorCard(user.login, drawSessions),
-		drawSessions(),
+		twoFactorCard(user.login),
+		loadInto(sessions, async () => sessionTable(await allPages("user/sessions?per_page=100"))),
 	]);
 	const linked = identities?.data.find((/** @type {Api.Identity} */ one) => one.issuer === github?.issuer);
 	const link = el("a", {class: "button", href: `${github?.url}?account=link&return_to=/settings/security`}, s.linkGitHub);

@@ -1,6 +1,6 @@
 // The shared layout of the administration pages. A site admin first elevates the session, which grants administrative
 // permissions for a limited time. An auditor gets the same pages without their actions.
-import {api, ApiError, badge, changeDialog, el, field, fill, icon, list, masthead, notFoundPage, page, pager, redirectTo, showDialog, showInfo, showToast, sideMenu, signInAddress, t, whileBusy} from "./core.js";
+import {api, ApiError, badge, changeDialog, el, field, fill, icon, list, masthead, notFoundPage, page, pager, redirectTo, redraw, showDialog, showInfo, showToast, sideMenu, signInAddress, t, whileBusy} from "./core.js";
 import {a} from "../text/admin";
 
 export {a};
@@ -155,7 +155,7 @@ export async function renameAccount(kind, login) {
 	location.assign(address({q: input.value.trim()}));
 }
 
-/** Elevates the session and reloads the page. @param {import("./core.js").Session} state */
+/** Elevates the session and draws the page again. @param {import("./core.js").Session} state */
 export function elevationForm(state) {
 	const needsPassword = state.user?.elevation?.needs_password,
 		password = passwordField(),
@@ -174,7 +174,7 @@ export function elevationForm(state) {
 					fill(wrong);
 					whileBusy(button, async () => {
 						await elevate(password);
-						location.reload();
+						redraw();
 					}).catch(error => fill(wrong, error.message));
 				},
 			},

@@ -1,7 +1,7 @@
 // /admin/directories: adds, edits, tests and syncs LDAP directories.
 import {
-	ago, badge, card, choice, confirmDialog, el, field, fill, formatDuration, icon, normalizeDuration, notice,
-	showDialog, showInfo, t,
+	ago, badge, card, choice, confirmDialog, el, field, formatDuration, icon, normalizeDuration, notice,
+	redrawSoon, showDialog, showInfo, t,
 } from "./core.js";
 import {admin, adminPage, auditorDetails, menuItem} from "./admin";
 import {texts} from "../text/admin_directories";
@@ -54,7 +54,6 @@ async function edit(old) {
 		return admin(old ? `${PATH}/${old.id}` : PATH, {method: old ? "PATCH" : "POST", body});
 	};
 	await showDialog(old ? texts.edit : texts.add, content, t.save, save, {guard: true});
-	location.reload();
 }
 
 /** @param {string[]} lines */
@@ -92,17 +91,15 @@ async function test({id}) {
 async function sync({id, sync: {removals: lines}}, removals) {
 	const send = () => admin(`${PATH}/${id}/sync`, {method: "POST", body: {removals}});
 	await (removals ? confirmDialog(texts.held(removals), lineList(lines), texts.confirm, send) : send());
-	location.reload();
 }
 
 /** @param {Api.Directory} directory */
 async function remove({id, url}) {
 	await confirmDialog(texts.removeTitle(url), texts.removeWhy, t.remove, () => admin(`${PATH}/${id}`, {method: "DELETE"}));
-	location.reload();
 }
 
-/** Draws a directory into `place`, and again while its sync is pending. @param {HTMLElement} place @param {Api.Directory} d @param {boolean} mayChange */
-function draw(place, d, mayChange) {
+/** @param {Api.Directory} d @param {boolean} mayChange */
+function draw(d, mayChange) {
 	const {pending, completed_at, error, held, warnings, users} = d.sync;
 	const actions = [
 		menuItem(texts.test, () => test(d)),
@@ -112,30 +109,21 @@ function draw(place, d, mayChange) {
 	];
 	const state = d.enabled ? pending && badge(texts.pending) : badge(texts.disabled, "warning");
 	const review = mayChange && el("button", {type: "button", click: () => sync(d, held)}, texts.review);
-	fill(
-		place,
-		card(d.url, [
-			error !== null && notice("warning", texts.failed(error)),
-			held > 0 && !pending && notice("warning", [texts.held(held), " ", review]),
-			warnings.length > 0 && notice("warning", lineList(warnings)),
-			facts([
-				["ID", String(d.id)],
-				[texts.labels.kind, texts.kinds[d.kind]],
-				[texts.labels.base_dn, el("bdi", null, d.base_dn)],
-				[texts.users, String(users)],
-				[texts.lastSync, [completed_at ? ago(completed_at) : texts.nothing, " ", state]],
-			]),
-			mayChange && el("p", null, actions.map(button => [button, " "])),
-			auditorDetails(d.url, () => d),
+	if (d.enabled && pending) redrawSoon();
+	return card(d.url, [
+		error !== null && notice("warning", texts.failed(error)),
+		held > 0 && !pending && notice("warning", [texts.held(held), " ", review]),
+		warnings.length > 0 && notice("warning", lineList(warnings)),
+		facts([
+			["ID", String(d.id)],
+			[texts.labels.kind, texts.kinds[d.kind]],
+			[texts.labels.base_dn, el("bdi", null, d.base_dn)],
+			[texts.users, String(users)],
+			[texts.lastSync, [completed_at ? ago(completed_at) : texts.nothing, " ", state]],
 		]),
-	);
-	/** @returns {Promise<any>} */
-	const poll = async () => {
-		const {data} = await admin(`${PATH}/${d.id}`);
-		return data.enabled && data.sync.pending ? setTimeout(poll, 2000) : draw(place, data, mayChange);
-	};
-	if (d.enabled && pending) setTimeout(poll, 2000);
-	return place;
+		mayChange && el("p", null, actions.map(button => [button, " "])),
+		auditorDetails(d.url, () => d),
+	]);
 }
 
 adminPage(async (_, mayChange) => {
@@ -144,7 +132,7 @@ adminPage(async (_, mayChange) => {
 	return [
 		el("div", {class: "tools"}, el("p", {class: "quiet"}, texts.why), mayChange && el("button", {type: "button", class: "main", click: () => edit(null)}, texts.add)),
 		directories.length > 0
-			? directories.map(one => draw(el("div"), one, mayChange))
+			? directories.map(one => draw(one, mayChange))
 			: el("div", {class: "empty"}, icon("key"), el("h2", null, texts.none)),
 	];
 });

@@ -62,7 +62,6 @@ async function edit(old) {
 		return admin(PATH, {method: "PUT", body: {...body, organizations, ci: ci.checked}});
 	};
 	await showDialog(texts.credentials, fields, texts.connect, save, {guard: true});
-	location.reload();
 }
 
 async function test() {
@@ -74,7 +73,6 @@ async function test() {
 async function disconnect() {
 	const send = () => admin(PATH, {method: "DELETE"});
 	await confirmDialog(texts.disconnectTitle, texts.disconnectWhy, texts.disconnect, send);
-	location.reload();
 }
 
 /** @param {Api.GitHubConnection} connection @param {boolean} mayChange */

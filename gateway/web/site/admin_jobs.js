@@ -1,9 +1,8 @@
 // /admin/jobs: starts a consistency check or a forge sync, and lists the keeper's background jobs.
 import {admin, adminPage} from "./admin";
-import {ago, badge, card, count, el, fill, manualLink, notice, showToast, t, table, whileBusy} from "./core.js";
+import {ago, badge, card, count, el, manualLink, notice, redraw, redrawSoon, showToast, t, table, whileBusy} from "./core.js";
 import {texts} from "../text/admin_jobs";
 
-const POLL_MS = 2000;
 const BACKLOG_MAX = 10000;
 
 /** @param {Api.CheckResult} result */
@@ -47,18 +46,8 @@ function describe({state, created_at, progress, error, result}) {
  */
 async function operationCard(kind, actions) {
 	const path = `manage/v1/${kind}`;
-	const place = el("div", {id: kind, class: "operation", role: "status"});
-	const follow = async (/** @type {number} */ id) => {
-		try {
-			const {data} = await admin(`${path}/${id}`);
-			fill(place, describe(data));
-			if (data.finished_at === null) setTimeout(() => follow(id), POLL_MS);
-		} catch {
-			fill(place, notice("warning", texts.notLoaded));
-		}
-	};
 	const buttons = actions.map(([label, body]) => {
-		const start = async () => follow((await admin(path, {method: "POST", body})).data.id);
+		const start = () => admin(path, {method: "POST", body}).then(redraw);
 		const button = el("button", {type: "button"}, label);
 		button.addEventListener("click", () => whileBusy(button, start).catch(error => showToast(error.message)));
 		return button;
@@ -66,7 +55,9 @@ async function operationCard(kind, actions) {
 	/** @type {Api.Operation[]} */
 	const operations = (await admin(path)).data.operations;
 	const last = operations.find(({options}) => !options.status_only);
-	if (last) await follow(last.id);
+	const operation = last && (await admin(`${path}/${last.id}`)).data;
+	if (operation?.finished_at === null) redrawSoon();
+	const place = el("div", {id: kind, class: "operation", role: "status"}, operation && describe(operation));
 	const tools = el("div", {class: "tools"}, el("p", {class: "quiet"}, texts.why[kind]), buttons);
 	return card(texts[kind], [tools, place]);
 }

@@ -40,7 +40,6 @@ async function restore(one, whole) {
 	const owner = el("input", {id: "new-owner", name: "new_owner", required: true, maxlength: "255", spellcheck: "false"}),
 		name = el("input", {id: "name", name: "name", required: true, spellcheck: "false", value: one.name}),
 		force = el("input", {type: "checkbox", name: "force"});
-	let changed = false; // also if the dialog is canceled after some packages were refused
 	await showDialog(
 		whole ? texts.restoreAllTitle(one.owner.login) : texts.restoreTitle(fullName(one)),
 		[
@@ -52,11 +51,9 @@ async function restore(one, whole) {
 		t.restore,
 		async () => {
 			const body = {new_owner: owner.value.trim(), force: force.checked};
-			changed = true;
 			if (whole) return restoreEach(await deletedWith(one.owner), body);
 			return admin(`${PATH}/${one.id}/restore`, {method: "POST", body: {...body, name: name.value.trim()}});
 		},
-		{cancelled: () => changed && location.reload()},
 	);
 }
 
@@ -64,7 +61,6 @@ async function restore(one, whole) {
 async function purge(one) {
 	const work = () => deleteOrForce(admin, `${PATH}/${one.id}/purge`, "POST");
 	await confirmDialog(texts.purgeTitle(fullName(one)), texts.purgeWhy, texts.purgeIt, work, {name: one.name});
-	location.reload();
 }
 
 /** @param {Api.OrphanedPackage} one @param {boolean} mayChange */

@@ -63,15 +63,12 @@ async function editMirror(old, remotes) {
 		save,
 		{guard: true, errors: {host: texts.hostRule, organization: texts.noOrganization, "server_name.already_exists": t.nameTaken}},
 	);
-	location.reload();
 }
 
 /** @param {Api.Mirror} mirror @param {false | (() => Promise<void>)} edit */
 function mirrorRow({host, organization, organization_deleted, server_name}, edit) {
 	const remove = () =>
-		confirmDialog(texts.removeTitle(host), texts.removeWhy, t.remove, () => admin(mirrorPath(host), {method: "DELETE"})).then(() =>
-			location.reload(),
-		);
+		confirmDialog(texts.removeTitle(host), texts.removeWhy, t.remove, () => admin(mirrorPath(host), {method: "DELETE"}));
 	const target = organization === null ? texts.ownPackages : el("a", {href: accountAddress(organization)}, organization);
 	return el(
 		"tr",

@@ -1,5 +1,5 @@
 // /admin/scanners: lists, registers and removes the workers that scan images and verify signatures.
-import {ago, badge, card, command, confirmDialog, count, el, field, icon, notice, showDialog, t, table} from "./core.js";
+import {ago, badge, card, command, confirmDialog, count, el, field, icon, notice, showDialog, showInfo, t, table} from "./core.js";
 import {admin, adminPage} from "./admin";
 import {texts} from "../text/admin_scanners";
 
@@ -10,13 +10,12 @@ async function register() {
 	const create = () => admin(PATH, {method: "POST", body: {name: name.value.trim()}});
 	const {data} = await showDialog(texts.add, field(t.name, name), texts.add, create, {errors: {"name.already_exists": t.nameTaken}});
 	const content = [el("p", null, t.shownOnce), command(data.token), el("p", {class: "quiet"}, texts.tokenWhy)];
-	showDialog(texts.registered(data.name), content, t.close, async () => null, {cancelled: () => location.reload()});
+	showInfo(texts.registered(data.name), content);
 }
 
 /** @param {Api.Scanner} scanner */
 async function remove({id, name}) {
 	await confirmDialog(texts.removeTitle(name), texts.removeWhy, t.remove, () => admin(`${PATH}/${id}`, {method: "DELETE"}));
-	location.reload();
 }
 
 /** @param {Api.Scanner} scanner @param {boolean} mayChange */

@@ -39,12 +39,11 @@ adminPage(async (_, mayChange) => {
 		max_sign_in_age: age.value.trim() || null,
 		max_token_lifetime: lifetime.value.trim() || null,
 	});
-	let saved = values();
+	const saved = values();
 	const save = async () => {
 		const sent = values();
 		const edited = Object.entries(sent).filter(([key, value]) => String(value) !== String(saved[key]));
 		await admin(PATH, {method: "PATCH", body: Object.fromEntries(edited)});
-		saved = sent;
 		showToast(t.saved);
 	};
 	const labeled = (/** @type {HTMLElement} */ control, /** @type {string} */ label, /** @type {string} */ why) =>

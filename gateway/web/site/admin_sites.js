@@ -7,7 +7,6 @@ import {texts} from "../text/admin_sites";
 async function remove(name) {
 	const send = () => admin(`admin/sites/${encodeURIComponent(name)}`, {method: "DELETE"});
 	await confirmDialog(texts.removeTitle(name), texts.removeWhy, t.remove, send);
-	location.reload();
 }
 
 adminPage(async (_, mayChange) => {

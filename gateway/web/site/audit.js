@@ -1,5 +1,5 @@
 // The audit log table with search and export, shared by the organization and administration pages.
-import {accountAddress, ago, api, choice, el, icon, list, pager, showToast, size, spellDuration, table, whileBusy} from "./core.js";
+import {accountAddress, ago, api, choice, el, filterIsPending, icon, list, pager, showToast, size, spellDuration, table, whileBusy} from "./core.js";
 import {log} from "../text/audit";
 
 const asked = new URLSearchParams(location.search);
@@ -190,7 +190,7 @@ export async function auditLog(path) {
 	}
 	const all = el(
 		"button",
-		{type: "button", click: () => whileBusy(all, () => download(path, phrase)).catch(error => showToast(error.message))},
+		{type: "button", click: () => filterIsPending() || whileBusy(all, () => download(path, phrase)).catch(error => showToast(error.message))},
 		icon("down"),
 		phrase === "" ? log.download : log.downloadFound,
 	);

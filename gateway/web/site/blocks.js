@@ -197,7 +197,7 @@ export async function addBlocks(scopes, given = "", platform = undefined) {
 		result.lagging.map(({kind, name}) => notice("warning", texts.lagging(texts.kinds[kind], name ?? texts.unnamed))),
 		el("p", null, texts.limits),
 	];
-	await showDialog(texts.blocked, outcome, t.close, async () => null, {cancelled: () => location.reload()});
+	await showInfo(texts.blocked, outcome);
 }
 
 /** Loads a page of blocks, and returns a function that draws it. @param {Scope} scope */
@@ -215,7 +215,6 @@ export async function blockList(scope) {
 	const lift = async (/** @type {string} */ digest) => {
 		const change = {method: "DELETE", path: `${scope}/policy/blocks/${digest}`};
 		await changeDialog(texts.liftTitle, null, texts.lift, change, {call: await callerFor(scope)});
-		location.reload();
 	};
 	return (/** @type {boolean} */ mayChange) => {
 		const rows = blocks.map(({digest, reason, created_at, created_by}) => el("tr", null,

@@ -1,5 +1,5 @@
 // The first-run checklist on a site admin's home page. It is shown until its steps are done or it is dismissed.
-import {accountAddress, api, badge, card, el, settingRow} from "./core.js";
+import {accountAddress, api, badge, card, el, redraw, settingRow} from "./core.js";
 import {texts} from "../text/checklist";
 
 /** Resolves to undefined on failure, so that the step counts as not done. @param {string} path */
@@ -39,7 +39,7 @@ export async function checklist({user, owned_organizations: [org]}) {
 		settingRow(title, why, done ? badge(texts.done, "good", "done") : href && el("a", {class: "button", href}, action));
 	const dismiss = () => {
 		hide();
-		location.reload();
+		redraw();
 	};
 	const made = card(
 		texts.title,

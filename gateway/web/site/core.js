@@ -2,11 +2,13 @@
 // It also exports the other shared modules and the shared texts (t), so that pages import only this file.
 import {showDialog} from "./forms";
 import {live} from "./frame";
+import {redraw} from "./redraw";
 import {t} from "../text/core";
 
 export * from "./components";
 export * from "./forms";
 export * from "./frame";
+export * from "./redraw";
 export {t};
 
 /** @typedef {any} Child an element, a text or a list of them; null, undefined and false are skipped */
@@ -204,9 +206,12 @@ export async function errorFromResponse(answer, body) {
 	return Object.assign(error, {errors, code: body?.message_code, section});
 }
 
+/** The requests other than GET that change nothing that a page shows. */
+const CHANGES_NOTHING = /^(effect|dry-runs?|markdown|session)\b|\/preview$|[?&]dry_run=true/;
+
 /**
  * Requests /api/v3/PATH. If the session has expired, it shows a sign-in dialog and retries, unless `anonymous` is set.
- * It also asks for a two-factor code if the request needs one.
+ * It also asks for a two-factor code if the request needs one. After a change, the page is drawn again.
  * @param {string} path
  * @param {{method?: string, body?: any, headers?: Record<string, string>, anonymous?: boolean}} [options]
  * @returns {Promise<Answer>}
@@ -236,6 +241,7 @@ export async function api(path, options = {}) {
 		if (!/^two_factor_(enrollment_)?required$/.test(error.code) || "code" in body) throw error;
 		return (await import("./two_factor.js")).retryWithCode(error, path, options);
 	}
+	if (method !== "GET" && !options.anonymous && !body?.dry_run && !CHANGES_NOTHING.test(path)) redraw();
 	const links = answer.headers.get("Link") ?? "";
 	return {
 		status: answer.status,
@@ -265,8 +271,23 @@ export async function list(path, wanted) {
 export const SIGNED_IN = "packhouse-signed-in"; // pages tell each other who is
 
 /** @type {Promise<Session>} */
-export const session = api("session", {anonymous: true}).then(({data}) => data);
-session.catch(() => null); // page() says what went wrong
+export let session;
+
+export function reloadSession() {
+	session = api("session", {anonymous: true}).then(({data}) => data);
+	session.catch(() => null); // page() says what went wrong
+}
+reloadSession();
+
+/**
+ * Returns a function that calls `load` once, and again after each change.
+ * @template {any[]} A @template T @param {(...args: A) => T} load @returns {(...args: A) => T}
+ */
+export function untilChanged(load) {
+	/** @type {{session: unknown, value: T} | undefined} */
+	let last;
+	return (...args) => (last = last?.session === session ? last : {session, value: load(...args)}).value;
+}
 
 /** @type {Promise<any> | null} */
 let again = null; // the dialog that stands there already

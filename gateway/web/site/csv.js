@@ -1,5 +1,5 @@
 // Exports rows as a CSV file (RFC 4180) that a spreadsheet opens as plain text, or as JSON.
-import {el, icon, showToast, whileBusy} from "./core.js";
+import {el, filterIsPending, icon, showToast, whileBusy} from "./core.js";
 import {texts} from "../text/csv";
 
 const MOST_ROWS = 1000000; // about as many as a spreadsheet opens
@@ -56,6 +56,7 @@ export function exportButton(name, columns, read) {
 	const format = (/** @type {any} */ item, /** @type {number} */ index) =>
 		columns ? line(Object.values(columns).map(value => value(item))) : (index ? "," : "") + JSON.stringify(item);
 	const save = async () => {
+		if (filterIsPending()) return;
 		// The byte order mark tells Excel that the file is UTF-8. Browsers can move blobs from memory to disk.
 		const parts = [new Blob([columns ? `\ufeff${line(Object.keys(columns))}` : "["])];
 		let cursor = null,

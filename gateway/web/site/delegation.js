@@ -90,7 +90,7 @@ export function drawDelegations(place, {data, last, invalid}, mayChange, call) {
 			texts.actions[action],
 			() => call(`${place}/delegations/${action}`, {method: "POST", body: {ids: selected().map(one => one.id)}}),
 			{danger: action === "revoke"},
-		).then(() => location.reload());
+		);
 	const buttons = /** @type {const} */ (["take-over", "revoke"]).map(action =>
 		el(
 			"button",

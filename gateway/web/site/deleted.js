@@ -29,8 +29,8 @@ const after = new URLSearchParams(location.search).get("after") ?? "";
 const own = location.pathname === "/settings/deleted";
 const path = `${own ? "user" : `orgs/${org}`}/deleted-packages`;
 
-/** @param {Api.Package} one @param {Scene} scene */
-function purge(one, {again}) {
+/** @param {Api.Package} one */
+function purge(one) {
 	const name = el("input", {id: "name", required: true, autocomplete: "off", autocapitalize: "none"});
 	return showDialog(
 		texts.purgeTitle(one.name),
@@ -44,7 +44,7 @@ function purge(one, {again}) {
 			await deleteOrForce(api, `${path}/${one.id}/purge`, "POST");
 		},
 		{danger: true},
-	).then(again);
+	);
 }
 
 /** @param {Required<Api.Package>} one @param {Scene} scene */
@@ -57,10 +57,7 @@ function row(one, scene) {
 			click: () =>
 				whileBusy(restore, () =>
 					api(`${path}/${one.id}/restore`, {method: "POST"}).then(
-						() => {
-							showToast(texts.restored(one.name));
-							return scene.again();
-						},
+						() => showToast(texts.restored(one.name)),
 						error => fill(wrong, error.message),
 					),
 				),
@@ -82,7 +79,7 @@ function row(one, scene) {
 			"td",
 			null,
 			scene.manages &&
-				el("button", {type: "button", class: "link danger", click: () => purge(one, scene)}, texts.purge),
+				el("button", {type: "button", class: "link danger", click: () => purge(one)}, texts.purge),
 		),
 		el("td", {class: "act"}, scene.mayChange && restore),
 	);
@@ -115,9 +112,7 @@ if (own)
 		if (user === null) return redirectTo(signInAddress());
 		const content = el("div"),
 			mayChange = read_only === null;
-		const again = () =>
-			loadInto(content, async () => draw(await load(), {mine: user.login, mayChange, manages: mayChange, again}));
-		await again();
+		await loadInto(content, async () => draw(await load(), {mine: user.login, mayChange, manages: mayChange}));
 		return [accountHeader("deleted"), content];
 	});
 else organizationPage("deleted", load, draw);

@@ -1,6 +1,6 @@
 // The dialogs that delete, restore and purge versions. A dry run first shows which versions will be affected or kept,
 // and why.
-import {ago, api, ApiError, command, confirmDialog, count, deleteOrForce, el, fill, isForcible, notice, nullIfNotFound, parseDuration, showDialog, showInfo, showToast, size, spellDuration, splitList, t, whileBusy} from "./core.js";
+import {ago, api, ApiError, command, confirmDialog, count, deleteOrForce, el, fill, isForcible, notice, nullIfNotFound, parseDuration, redraw, showDialog, showInfo, showToast, size, spellDuration, splitList, t, untilChanged, whileBusy} from "./core.js";
 import {addPartialMatches, exemptionNotice, partialMatchNotice, pauseNotice} from "./cleanup_notices";
 import {texts} from "../text/deletion";
 
@@ -8,8 +8,8 @@ const SHOWN = 50;
 const IDS_MAX = 1000; // in one request
 const IMAGE_KINDS = /** @type {const} */ (["image", "index", "artifact"]);
 const PAGES_MAX = 1000; // of a preview, with 1,000 versions each
-/** Groups the requests of one deletion, so that they can be undone together. The page reloads after a deletion. */
-const headers = {"X-Packhouse-Run": crypto.getRandomValues(new BigUint64Array(1))[0].toString(16)};
+/** Groups the requests of one deletion, so that they can be undone together. */
+const runHeader = untilChanged(() => ({"X-Packhouse-Run": crypto.getRandomValues(new BigUint64Array(1))[0].toString(16)}));
 
 /** @typedef {{id: number, name: string, tags: string[], reason?: string, parts?: Brief[], partCount?: number, attached?: boolean, held?: boolean, last?: boolean}} Brief */
 /** @typedef {{deleted: Brief[], deferred: Brief[], refused: Brief[], pause?: Api.CleanupPause, partial?: Api.PartialMatches, freed?: Freed}} Effects */
@@ -166,7 +166,7 @@ function tagRemoval(path, versions, matches) {
 				nullIfNotFound(error);
 			});
 		}
-		location.reload();
+		failed.closest("dialog")?.close();
 	};
 	const buttons = choices.map(tags => {
 		const label = tags.length <= 3 ? texts.removeOnly(tags.join(", ")) : texts.removeMatching(tags.length);
@@ -221,7 +221,7 @@ async function deleteEach(path, versions, images, revoked, forced) {
 			hasParts = images.some(one => one.id === id && one.parts),
 			query = [revoked.includes(id) && "dependents=revoke", forced.some(one => one.id === id) && "force=true"],
 			single = [`${path}/versions/${id}`, query.filter(Boolean).join("&")].filter(Boolean).join("?");
-		await (hasParts ? deleteWithParts(path, version) : api(single, {method: "DELETE", headers}))
+		await (hasParts ? deleteWithParts(path, version) : api(single, {method: "DELETE", headers: runHeader()}))
 			// If the package is still accessible, 404 means that the version is already deleted.
 			.catch(error => (error.status === 404 ? api(path) : Promise.reject(error)))
 			.catch(error => failed.push({...briefOf(version), reason: error.message}));
@@ -233,7 +233,7 @@ async function deleteEach(path, versions, images, revoked, forced) {
  * Shows the effects of deleting the versions, and deletes them after confirmation. If a version receives a tag in the
  * meantime, deletes nothing and asks again.
  * @param {string} path @param {Api.PackageVersion[]} versions
- * @param {(tag: string) => boolean} matches the list's filter @param {() => void} done called after the deletion
+ * @param {(tag: string) => boolean} matches the list's filter @param {() => void} [done] called after the deletion
  * @param {HTMLElement} [changed] explains why the user is asked again
  */
 export async function deletion(path, versions, matches, done, changed) {
@@ -298,10 +298,10 @@ export async function deletion(path, versions, matches, done, changed) {
 			update();
 			throw new ApiError(texts.partly(gone, failed.length), 409);
 		},
-		{danger: true, cancelled: () => partial && done()}, // the page still lists the versions that were deleted
+		{danger: true, cancelled: () => partial && done?.()},
 	).then(deleted => {
 		partial = false;
-		if (deleted) done();
+		if (deleted) done?.();
 	});
 	update();
 	return undefined;
@@ -339,7 +339,7 @@ export async function restoreOrPurge(path, verb, query, name) {
 	const {images, refused, freed, exempt} = await applyToDeleted(address, {...query, dry_run: true});
 	const content = el("div", {class: "content"}, group(heading, images, ""), group(texts.skipped, refused, ""),
 		images.length > 0 && exemptionNotice(exempt));
-	if (images.length === 0) return void showInfo(nothing, content).then(() => location.reload());
+	if (images.length === 0) return void showInfo(nothing, content).then(redraw);
 	const send = async () => {
 		const late = [];
 		// An image that cedes a tag must not be restored by an earlier request than the tag's last holder.
@@ -356,7 +356,6 @@ export async function restoreOrPurge(path, verb, query, name) {
 		: showDialog(title, content, action(images.length), send);
 	return void confirmed.then(async late => {
 		if (late.length > 0) await showInfo(title, group(texts.skipped, late, ""));
-		location.reload();
 	});
 }
 
@@ -364,7 +363,7 @@ export async function restoreOrPurge(path, verb, query, name) {
 export function revoke(path, version) {
 	const content = el("p", null, el("code", null, version.name.slice(0, 19)), " ", texts.revokeWhy);
 	const send = () => deleteOrForce(api, `${path}/versions/${version.id}?dependents=revoke`);
-	showDialog(texts.revokeTitle, content, t.revokeNow, send, {danger: true}).then(() => location.reload());
+	showDialog(texts.revokeTitle, content, t.revokeNow, send, {danger: true});
 }
 
 /** Completes a deletion that waits for a hold. @param {string} path @param {Api.PackageVersion} version */
@@ -374,9 +373,9 @@ export function overrideHold(path, version) {
 	const send = async () => {
 		// If it has been restored, it may have tags and protections that the dialog does not name.
 		if (await api(address).catch(nullIfNotFound)) throw new ApiError(texts.restoredMeanwhile, 409);
-		await api(`${address}?dependents=refuse&force=true`, {method: "DELETE", headers}).catch(nullIfNotFound);
+		await api(`${address}?dependents=refuse&force=true`, {method: "DELETE", headers: runHeader()}).catch(nullIfNotFound);
 	};
-	showDialog(texts.overrideTitle, content, t.deleteAnyway, send, {danger: true}).then(() => location.reload());
+	showDialog(texts.overrideTitle, content, t.deleteAnyway, send, {danger: true});
 }
 
 /** Spells out the valid durations of the form. @param {FormData} form */
@@ -422,7 +421,7 @@ async function bulkDelete(path, rules, goesOn) {
 		const {data} = await api(`${path}/versions/delete`, {
 			method: "POST",
 			body: {...rules, ...(cursor && {cursor})},
-			headers,
+			headers: runHeader(),
 		});
 		add(effects.deleted, data.deleted);
 		add(effects.deferred, data.deferred);
@@ -550,6 +549,5 @@ export function cleanUp(path) {
 		{danger: true},
 	).then(effects => {
 		showToast(t.deleted(effects.deleted.length));
-		setTimeout(() => location.reload(), 1000);
 	});
 }

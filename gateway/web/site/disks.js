@@ -28,7 +28,7 @@ function confirmStateChange({name}, [word, body, , danger]) {
 		plan = el("p", {role: "status"}, !joins && h.planning);
 	showDialog(words.question(name), [el("p", null, words.why), plan], words.name, () => admin(path, {method: "PATCH", body}), {
 		danger,
-	}).then(() => location.reload());
+	});
 	if (joins) return;
 	admin(`${path}?dry_run=true`, {method: "PATCH", body}).then(
 		({data}) => fill(plan, data.bytes > 0 ? h.wouldCopy(size(data.bytes)) : h.nothingToCopy),

@@ -1,5 +1,5 @@
 // The dialog for an exception of a pull policy. The policy form and a version's page load it on demand.
-import {api, el, field, fieldError, showDialog, showInfo, showToast, splitList, t} from "./core.js";
+import {api, el, field, fieldError, redrawSoon, showDialog, showInfo, showToast, splitList, t} from "./core.js";
 import {policyBody} from "./policy_document";
 import {texts} from "../text/exception";
 
@@ -56,9 +56,9 @@ export function editException(old, ofOwner) {
 /**
  * Asks for an exception, and saves it in the package's or the owner's policy. In the latter, it covers only this package.
  * @param {ReturnType<typeof import("./listing.js").packageHere>} here @param {import("./core.js").Session} state
- * @param {{vulnerability: string} | {digest: string}} subject @param {() => void} saved
+ * @param {{vulnerability: string} | {digest: string}} subject
  */
-export async function addException(here, {user, owned_organizations}, subject, saved) {
+export async function addException(here, {user, owned_organizations}, subject) {
 	const candidates = [{name: here.full, path: `${here.path}/policy`, limit: {}}];
 	if ([user?.login, ...owned_organizations].includes(here.owner))
 		candidates.push({name: here.owner, path: `${here.owner === user?.login ? "user" : `orgs/${here.owner}`}/policy`, limit: {packages: [here.name]}});
@@ -80,6 +80,6 @@ export async function addException(here, {user, owned_organizations}, subject, s
 	};
 	showDialog(texts.add, [content, el("fieldset", null, el("legend", null, texts.addTo), labels)], t.save, save, {guard: true}).then(() => {
 		showToast(t.saved);
-		saved();
+		redrawSoon(5); // the keeper applies a policy with a delay
 	});
 }

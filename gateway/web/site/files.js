@@ -1,6 +1,6 @@
 // The Files tab of a version: the files of the layer `files` (counted from 1), or else of the whole image. The fragment
 // is the current directory. The page keeps only the listing, and requests the content of a file on demand.
-import {ApiError, badge, choice, count, el, fill, icon, loadInto, notice, progressBar, showInfo, size, t, table} from "./core.js";
+import {ApiError, badge, choice, count, el, fill, icon, keep, loadInto, notice, progressBar, showInfo, size, t, table} from "./core.js";
 import {blobUrl, foldText, readLayer, readText} from "./layer";
 import {stepText, withParameters} from "./platforms";
 import {OPAQUE, WHITEOUT, addEntry, findItem, pathOf, walk} from "./tree";
@@ -196,6 +196,7 @@ async function load(numbers, merge) {
 
 /** @param {string} path of the package @param {Api.VersionContents} contents of an image */
 export function filesTab(path, {history, layers: all}) {
+	if (packagePath !== "") return el("div", {id: "files"}); // a redraw keeps the listing
 	const chosen = Number(new URLSearchParams(location.search).get("files")) - 1,
 		merge = !(chosen in all);
 	const steps = new Map(history.map(step => [step.layer, stepText(step.created_by)]));
@@ -207,7 +208,7 @@ export function filesTab(path, {history, layers: all}) {
 	packagePath = path;
 	layers = all;
 	load(merge ? [...all.keys()] : [chosen], merge);
-	return [
+	return keep("files", el("div", null,
 		el(
 			"div",
 			{class: "filters file-filters"},
@@ -218,5 +219,5 @@ export function filesTab(path, {history, layers: all}) {
 		),
 		warnings,
 		listing,
-	];
+	));
 }

@@ -2,6 +2,7 @@
 // images or from a scanner, and are untrusted.
 import {api, badge, choice, count, el, fill, icon, loadInto, t, table} from "./core.js";
 import {columnsOf, exportButton} from "./csv";
+import {withParameters} from "./platforms";
 import {severityBadge, severityBar, severityNames} from "./trust_marks";
 import {texts} from "../text/findings";
 
@@ -134,8 +135,8 @@ function listExport(path, view, filters, gap) {
  * @param {{partial: boolean, stale: boolean}} scan why the lists may be incomplete
  */
 export function findings(path, withPlatforms, exceptionButton, {partial, stale}) {
-	/** @type {View} */
-	let view = "upgrades";
+	const asked = new URLSearchParams(location.search);
+	let view = /** @type {View} */ (["vulnerabilities", "components"].find(one => one === asked.get("view")) ?? "upgrades");
 	const place = el("div", {class: "findings"}),
 		exporter = el("span");
 
@@ -165,6 +166,7 @@ export function findings(path, withPlatforms, exceptionButton, {partial, stale})
 		for (const button of buttons) button.setAttribute("aria-pressed", String(button.value === view));
 		severity.hidden = fixable.parentElement.hidden = view === "components";
 		const filters = [["q", input.value.trim()], ...(view === "components" ? [] : [["severity", severity.value], ["fixable", fixable.checked ? "true" : ""]])];
+		history.replaceState(null, "", withParameters({view: view === "upgrades" ? null : view, ...Object.fromEntries(filters.map(([name, value]) => [name, value || null]))}));
 		const used = filters.filter(([, value]) => value !== "");
 		const gap = partial ? texts.partialExport : stale && view !== "components" && texts.staleExport;
 		fill(exporter, listExport(path, view, used, gap));
@@ -173,18 +175,14 @@ export function findings(path, withPlatforms, exceptionButton, {partial, stale})
 		);
 	};
 	const apply = () => show(view);
-	const submit = (/** @type {Event} */ event) => {
-		event.preventDefault();
-		apply();
-	};
 
 	const buttons = /** @type {View[]} */ (Object.keys(draw)).map(value => el("button", {type: "button", value, click: () => show(value)}, texts.views[value]));
 	/** @type {[string, string][]} */
 	const levels = ["critical", "high", "medium", "low"].map(one => [one, texts.atLeast(severityNames[one], one === "critical")]);
-	const input = el("input", {type: "search", maxlength: "128", placeholder: texts.find, "aria-label": texts.find}),
-		severity = choice(texts.severity, [["", texts.anySeverity], ...levels], "", apply),
-		fixable = el("input", {type: "checkbox", change: apply});
-	const tools = el("div", {class: "filters"}, el("div", {class: "switch"}, buttons), el("form", {submit}, input),
+	const input = el("input", {type: "search", maxlength: "128", placeholder: texts.find, "aria-label": texts.find, value: asked.get("q"), input: apply}),
+		severity = choice(texts.severity, [["", texts.anySeverity], ...levels], asked.get("severity") ?? "", apply),
+		fixable = el("input", {type: "checkbox", checked: asked.has("fixable"), change: apply});
+	const tools = el("div", {class: "filters"}, el("div", {class: "switch"}, buttons), el("form", {submit: (/** @type {Event} */ event) => event.preventDefault()}, input),
 		severity, el("label", null, fixable, texts.onlyFixable), exporter);
 	apply();
 	return [tools, place];

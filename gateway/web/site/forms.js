@@ -1,6 +1,6 @@
 // Forms and dialogs: labeled fields, errors at their field, confirmation, and the guard for unsaved edits.
 // Pages import them from core.js.
-import {ApiError, el, fill, icon, whileBusy} from "./core";
+import {ApiError, el, fill, icon, showToast, whileBusy} from "./core";
 import {manualLink} from "./frame";
 import {t} from "../text/core";
 
@@ -160,6 +160,21 @@ export function onSubmit(form, wrong, work, texts) {
 	});
 	return form;
 }
+
+/** Whether a filter of the page shows a text that its list does not follow yet. It then asks the user to apply it. */
+export function filterIsPending() {
+	const fields = /** @type {HTMLInputElement[]} */ ([...document.querySelectorAll("main :is([role=search], .find) input[name]")]);
+	const field = fields.find(one => one.value !== one.defaultValue && one.type !== "checkbox");
+	if (field) showToast(t.applyFilter);
+	field?.focus();
+	return field !== undefined;
+}
+
+// Esc and the button of a search field clear it without an input type. The list follows.
+document.addEventListener("input", (/** @type {any} */ {target, inputType, isTrusted}) => {
+	const isCleared = isTrusted && inputType === undefined && target.value === "" && target.defaultValue !== "";
+	if (isCleared && target.matches("main [type=search][name]")) target.form?.requestSubmit();
+});
 
 /**
  * Makes the browser ask before a link, a reload or closing the tab discards edits. Returns a function that ends this.

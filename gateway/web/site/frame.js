@@ -1,16 +1,16 @@
 // The layout of every page: header, account menu and keyboard shortcuts. Pages import it from core.js.
 import {avatar, masthead, sideMenu} from "./components";
 import {
-	accountAddress, api, el, fill, icon, language, loadInto, session, showToast, SIGNED_IN, signInAddress,
+	accountAddress, api, el, fill, icon, language, loadInto, reloadSession, session, showToast, SIGNED_IN, signInAddress,
 	translate,
 } from "./core";
 import {showDialog, showInfo} from "./forms";
+import {drawPage} from "./redraw";
 import {t} from "../text/core";
 
 /** @import {Child, Session} from "./core" */
 
 export const live = el("div", {class: "live", role: "status", "aria-live": "polite"});
-const main = el("main", {id: "main", tabindex: "-1"});
 
 /**
  * Preferences are cookies, so that the gateway can apply them to the next page.
@@ -49,9 +49,7 @@ export function savedChoice(label, choices, now, save) {
 			fill(wrong, /** @type {Error} */ (error).message);
 		}
 		select.disabled = false;
-		// `save` may have redrawn the page.
-		const redrawn = [...document.querySelectorAll("select")].find(one => one.ariaLabel === label);
-		(select.isConnected ? select : redrawn)?.focus();
+		select.focus();
 	});
 	return [select, wrong];
 }
@@ -182,8 +180,8 @@ export function guideLink() {
 export function followHash(fallback = id => id) {
 	const id = new URLSearchParams(`id=${location.hash.slice(1)}`).get("id") ?? "";
 	const found = document.getElementById(id) ?? document.getElementById(fallback(id));
-	main.querySelector(".here")?.classList.remove("here");
-	if (found !== main) found?.classList.add("here");
+	document.querySelector(".here")?.classList.remove("here");
+	if (id !== "main") found?.classList.add("here");
 	found?.scrollIntoView();
 	window.onhashchange = () => followHash(fallback);
 }
@@ -271,12 +269,13 @@ function header(state) {
 	);
 }
 
-/** Returns the place for the header. @param {string} title */
+/** @param {string} title */
 function drawFrame(title) {
-	const top = el("div", {class: "top"});
+	const top = el("div", {class: "top"}),
+		main = el("main", {id: "main", tabindex: "-1"});
 	document.title = title === "" ? "Packhouse" : `${title} · Packhouse`;
 	fill(document.body, el("a", {class: "skip", href: "#main"}, t.skip), top, main, live);
-	return top;
+	return {top, main};
 }
 
 /**
@@ -284,25 +283,27 @@ function drawFrame(title) {
  * @param {string} title @param {() => Promise<Child>} draw
  */
 export function staticPage(title, draw) {
-	const top = drawFrame(title);
+	const {top, main} = drawFrame(title);
 	fill(top, header(/** @type {Session} */ ({})));
 	session.then(state => fill(top, header(state))).catch(() => null);
 	return loadInto(main, draw);
 }
 
 /**
- * Draws the page frame, and then the result of `draw` inside it.
+ * Draws the page frame, and then the result of `draw` inside it. Each redraw calls `draw` again.
  * @param {string} title @param {(state: Session) => Promise<Child | Child[]>} draw
  */
 export async function page(title, draw) {
-	const top = drawFrame(title);
-	let lost = false;
-	await loadInto(main, async () => {
-		if (lost) return location.reload();
-		const state = await session.catch(error => {
-			lost = true;
-			throw error;
-		});
+	const {top, main} = drawFrame(title);
+	let shown = "",
+		lost = false;
+	await drawPage(async () => {
+		if (lost) reloadSession();
+		lost = true;
+		const state = await session;
+		lost = false;
+		if (shown === JSON.stringify(state)) return draw(state);
+		shown = JSON.stringify(state);
 		if (state.user) new BroadcastChannel(SIGNED_IN).postMessage(state.user.login);
 		const readOnly = (await translate(state.read_only_reason)) ?? state.read_only;
 		fill(
@@ -344,7 +345,7 @@ function showKeys() {
 
 /** Moves from row to row of the first table. @param {number} step */
 function moveRow(step) {
-	const rows = /** @type {HTMLElement[]} */ ([...main.querySelectorAll("[data-row] a.name")]);
+	const rows = /** @type {HTMLElement[]} */ ([...document.querySelectorAll("main [data-row] a.name")]);
 	const at = rows.findIndex(row => row.closest("[data-row]")?.contains(document.activeElement));
 	rows[Math.min(Math.max(at + step, 0), rows.length - 1)]?.focus();
 }
@@ -354,7 +355,7 @@ document.addEventListener("keydown", event => {
 	if (event.key === "Escape") document.querySelector("details.menu[open]")?.removeAttribute("open");
 	if (event.ctrlKey || event.metaKey || event.altKey || target.closest("input, textarea, select, dialog")) return;
 	if (event.key !== "?" && localStorage.getItem(KEYS) === "off") return;
-	const here = document.activeElement?.closest("[data-row]") ?? main;
+	const here = document.activeElement?.closest("[data-row]") ?? /** @type {Element} */ (document.querySelector("main"));
 	const act = {
 		"/": () => /** @type {HTMLElement | null} */ (document.querySelector(".search input"))?.focus(),
 		"?": showKeys,

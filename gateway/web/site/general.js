@@ -1,6 +1,6 @@
 // /organizations/ORG/settings/profile: the profile of an organization, and its deletion.
 import {api, card, dangerZone, el, field, onSubmit, settingRow, showToast, t} from "./core.js";
-import {patchEdited} from "./edits";
+import {editedValues} from "./edits";
 import {deleteOrganization, org, organizationPage} from "./organization";
 import {texts} from "../text/general";
 
@@ -18,7 +18,7 @@ function profile(organization, manages) {
 		el("p", null, el("button", {type: "submit", class: "main", disabled: !manages}, t.save)),
 	);
 	return onSubmit(form, wrong, async () => {
-		await patchEdited(`orgs/${org}`, {name, description});
+		await api(`orgs/${org}`, {method: "PATCH", body: editedValues({name, description})});
 		showToast(t.saved);
 	});
 }

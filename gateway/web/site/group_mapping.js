@@ -5,7 +5,7 @@ import {texts} from "../text/group_mapping";
 
 /**
  * Where the mappings are and how to change them. `org` is null for the site.
- * @typedef {{org: string | null, call: typeof import("./core.js").api, mayChange: boolean, again: () => any}} Place
+ * @typedef {{org: string | null, call: typeof import("./core.js").api, mayChange: boolean}} Place
  */
 
 /** The team to which the URL limits the list. */
@@ -42,14 +42,12 @@ async function addMapping(place) {
 			return place.call(pathOf(place), {method: "POST", body});
 		},
 	);
-	place.again();
 }
 
 /** @param {Api.GroupMapping} mapping @param {Place} place */
 function mappingRow({id, issuer, group, team, team_name, role, users_count}, place) {
 	const remove = () =>
-		changeDialog(texts.removeTitle(group), null, t.remove, {method: "DELETE", path: `${pathOf(place)}/${id}`}, {call: place.call})
-			.then(() => location.reload()); // the viewer's own role may have come from it
+		changeDialog(texts.removeTitle(group), null, t.remove, {method: "DELETE", path: `${pathOf(place)}/${id}`}, {call: place.call});
 	return el(
 		"tr",
 		{"data-row": true},
@@ -78,12 +76,12 @@ export function drawMappings({data, last}, place) {
 }
 
 /** @param {Api.DormantGrant} grant @param {Place} place */
-function dormantRow(grant, {org, call, mayChange, again}) {
+function dormantRow(grant, {org, call, mayChange}) {
 	const holder = grant.actions_repository ?? grant.login,
 		kind = grant.team ? "team" : grant.package ? "package" : "repository",
 		role = `${texts.kinds[kind]} ${grant.team_name ?? grant[kind]} · ${texts.grantRoles[grant.role]}`,
 		send = () => call(`orgs/${org}/dormant-grants/${grant.id}`, {method: "DELETE"}),
-		remove = () => confirmDialog(texts.removeDormant(holder), role, t.remove, send).then(again);
+		remove = () => confirmDialog(texts.removeDormant(holder), role, t.remove, send);
 	return el(
 		"tr",
 		{"data-row": true},

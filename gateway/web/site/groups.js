@@ -9,8 +9,8 @@ organizationPage(
 		numbered(`orgs/${org}/group-mappings${onlyTeam && `?team=${encodeURIComponent(onlyTeam)}`}`, 100),
 		api(`orgs/${org}/dormant-grants?per_page=100`).catch(nullIfNotFound),
 	]),
-	([found, dormant], {manages, again}) => {
-		const place = {org, call: api, mayChange: manages, again};
+	([found, dormant], {manages}) => {
+		const place = {org, call: api, mayChange: manages};
 		return [...drawMappings(found, place), dormant?.data.length > 0 && drawDormant(dormant, place)];
 	},
 );

@@ -2,7 +2,7 @@
 import {admin, adminPage, unlessAuditor} from "./admin";
 import {bucketSection} from "./bucket";
 import {storageSection} from "./capacity";
-import {api, badge, count, el, fill, icon, manualLink, notice, progressBar, showDialog, size, withManualLinks} from "./core.js";
+import {api, badge, count, el, fill, icon, manualLink, notice, progressBar, redraw, replaceInPlace, showDialog, size, withManualLinks} from "./core.js";
 import {problemDetails, problemRemedy, problemSummary} from "./problem_text";
 import {probeSection, processSection, processTiles} from "./processes";
 import {nodeTable} from "./disks";
@@ -15,8 +15,7 @@ function decisionButton(code, action, texts = h.decisions[action]) {
 	const {label, question, why} = texts,
 		lasts = code === "backup_old" && action === "dismiss",
 		send = () => admin(`manage/v1/problems/${code}/${action}`, {method: "POST"}),
-		click = () => showDialog(question, el("p", null, lasts ? h.dismissBackups : why), label, send)
-			.then(() => location.reload());
+		click = () => showDialog(question, el("p", null, lasts ? h.dismissBackups : why), label, send);
 	return unlessAuditor(el("button", {type: "button", click}, label));
 }
 
@@ -113,11 +112,9 @@ function modeRow(name, message) {
 			],
 			words.begin,
 			() => set({enabled: true, [`${name.replace("-", "_")}_mode_message`]: field.value.trim()}),
-		).then(() => location.reload());
-	const end = () =>
-		showDialog(words.endQuestion, el("p", null, h.endWhy), h.end, () => set({enabled: false})).then(() =>
-			location.reload(),
 		);
+	const end = () =>
+		showDialog(words.endQuestion, el("p", null, h.endWhy), h.end, () => set({enabled: false}));
 	return el(
 		"div",
 		{class: "mode"},
@@ -140,7 +137,7 @@ function dashboard(storage, status, modes) {
 		mode = modes.maintenance !== null ? h.inMaintenance : problems.length < status.problems.length && h.inReadOnly,
 		switches = el("section", null, el("h2", null, h.whoMay), modeRow("read-only", modes.read_only), modeRow("maintenance", modes.maintenance)),
 		known = !problems.some(problem => ["keeper_down", "database_write_failed"].includes(problem.code));
-	return [
+	return el("div", {class: "operations"},
 		verdict(status, mode),
 		mode && switches,
 		problems.length > 0 && el("ul", {class: "problems"}, problems.map(problemItem)),
@@ -152,18 +149,7 @@ function dashboard(storage, status, modes) {
 		processSection(status),
 		el("section", {id: "disks"}, el("h2", null, h.disks), nodeTable(storage.nodes, known)),
 		!mode && switches,
-	];
-}
-
-/** Replaces the content, but keeps the open menus and the keyboard focus. @param {HTMLElement} place @param {any[]} content */
-function redraw(place, content) {
-	const controls = () => [.../** @type {NodeListOf<HTMLElement>} */ (place.querySelectorAll("a, button, summary"))],
-		key = (/** @type {HTMLElement} */ control) => `${control.closest("tr")?.firstChild?.textContent ?? control.closest("li")?.dataset.code} ${control.getAttribute("href") ?? control.textContent}`,
-		open = controls().filter(control => control.matches("[open] > summary")).map(key),
-		focused = controls().filter(control => control === document.activeElement).map(key);
-	fill(place, content);
-	for (const control of controls()) if (open.includes(key(control))) control.parentElement?.setAttribute("open", "");
-	controls().find(control => focused.includes(key(control)))?.focus({preventScroll: true});
+	);
 }
 
 const STORAGE = "manage/v1/storage?include=nodes,days,bucket,accounts";
@@ -183,18 +169,19 @@ function keepFresh(place) {
 		timer = Number(setTimeout(refresh, REFRESH_MS));
 	};
 	const refresh = async () => {
-		if (document.hidden || paused) return;
+		if (!place.isConnected) return document.removeEventListener("visibilitychange", refresh);
+		if (document.hidden || paused) return undefined;
 		try {
 			const [storage, status, modes] = await Promise.all([STORAGE, STATUS, "session"].map(path => api(path, {anonymous: true})));
 			// A dialog returns the focus to the button that opened it, which must still exist.
-			if (!document.querySelector("dialog")) redraw(place, dashboard(storage.data, status.data, modes.data));
+			if (!document.querySelector("dialog")) replaceInPlace(place, (place = dashboard(storage.data, status.data, modes.data)));
 		} catch (error) {
 			const {status, message} = /** @type {import("./core.js").ApiError} */ (error),
-				resume = el("button", {type: "button", click: () => location.reload()}, h.resume);
+				resume = el("button", {type: "button", click: redraw}, h.resume);
 			paused = status === 401 || status === 403;
 			fill(place, verdict({stale: true, problems: []}), paused ? notice("warning", h.paused, " ", resume) : notice("danger", h.stale(message)));
 		}
-		schedule();
+		return schedule();
 	};
 	document.addEventListener("visibilitychange", refresh);
 	schedule();
@@ -202,7 +189,7 @@ function keepFresh(place) {
 
 adminPage(async state => {
 	// In sequence, because the first request may have to elevate the session.
-	const place = el("div", {class: "operations"}, dashboard((await admin(STORAGE)).data, (await admin(STATUS)).data, state));
+	const place = dashboard((await admin(STORAGE)).data, (await admin(STATUS)).data, state);
 	keepFresh(place);
 	return place;
 });

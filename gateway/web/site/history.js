@@ -27,7 +27,6 @@ async function rollBack(path, tag, current, digest) {
 			throw error.code === "version_not_found" ? new ApiError(texts.versionDeleted, 404) : error;
 		}),
 	);
-	location.reload();
 }
 
 /**
@@ -92,7 +91,7 @@ export async function waitingImages(path, tag, mayRelease) {
 	const release = (/** @type {string} */ digest) =>
 		confirmDialog(texts.releaseTitle(tag), texts.releaseWhy(short(digest)), texts.release, () =>
 			api(`${address}/release`, {method: "POST", body: {digest}}),
-		).then(() => location.reload());
+		);
 	// The tag advances to the newest image that is due, and skips the older ones.
 	const due = waiting.findIndex(({until, released}) => until !== null && (released || Date.parse(until) <= Date.now()));
 	const rows = waiting.slice(0, due < 0 ? undefined : due + 1).map(({digest, until}, at) => {

@@ -9,7 +9,7 @@ const introduction = text => el("p", {class: "quiet", tabindex: "-1", autofocus:
 
 /** @param {string} label @param {() => Promise<unknown>} end */
 function endButton(label, end) {
-	const click = () => end().then(() => location.reload(), error => showToast(error.message));
+	const click = (/** @type {any} */ {target}) => end().then(() => target.closest("dialog").close(), error => showToast(error.message));
 	return el("td", {class: "act"}, el("button", {type: "button", click}, label));
 }
 

@@ -195,7 +195,7 @@ function showDelivery(path, message, call) {
 		[part(texts.answer, message.response.payload), part(texts.sent, JSON.stringify(message.request.payload, null, 2))],
 		texts.again,
 		() => call(`${path}/attempts`, {method: "POST"}),
-	).then(() => location.reload());
+	);
 }
 
 /** @param {string} own @param {Api.HookDelivery} message @param {Call} call */
@@ -233,10 +233,7 @@ function hookDetails(place, hook, told, mayChange, call) {
 		{
 			type: "button",
 			click: () =>
-				whileBusy(ping, () => call(`${own}/pings`, {method: "POST"}).then(() => waitForPing(place, hook, call))).then(
-					() => location.reload(),
-					error => showToast(error.message),
-				),
+				whileBusy(ping, () => call(`${own}/pings`, {method: "POST"}).then(() => waitForPing(place, hook, call))).catch(error => showToast(error.message)),
 		},
 		texts.ping,
 	);
@@ -245,7 +242,7 @@ function hookDetails(place, hook, told, mayChange, call) {
 			.then(() => location.assign(location.pathname));
 	return [
 		mayChange &&
-			el("button", {type: "button", click: () => edit(place, hook, call).then(() => location.reload())}, texts.change),
+			el("button", {type: "button", click: () => edit(place, hook, call)}, texts.change),
 		el("p", {class: "lead"}, el("bdi", null, hook.config.url)),
 		el("p", {class: "quiet"}, describeEvents(hook), !hook.active && ` · ${hook.disabled ? texts.disabled : texts.off}`),
 		hook.disabled && el("p", null, texts.disabledWhy),

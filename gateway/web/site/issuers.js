@@ -59,7 +59,7 @@ function addCluster() {
 			rules: [{match, robot: valueOf(fields, "robot").replace("/", "+")}],
 		};
 		return admin("admin/issuers", {method: "POST", body});
-	}).then(() => location.reload());
+	});
 }
 
 /** @param {Api.Issuer} [issuer] a new one without it */
@@ -97,7 +97,7 @@ function edit(issuer) {
 		if (stored.audience !== issuer.audience || JSON.stringify(stored.rules) !== JSON.stringify(issuer.rules))
 			throw new ApiError(i.changed, 409);
 		return sendChange(issuer.issuer, {method: "PATCH", path: `admin/issuers/${issuer.id}`, body}, {call: admin});
-	}).then(() => location.reload());
+	});
 }
 
 /** The fields for renewing sign-ins, and a function that adds their values to a request. @param {Api.IssuerSignIn} [now] */
@@ -231,7 +231,6 @@ async function editSignIn(issuer) {
 			}),
 		});
 	});
-	location.reload();
 }
 
 /** @param {Api.Issuer} issuer @param {boolean} signsIn */
@@ -242,7 +241,7 @@ function menu(issuer, signsIn) {
 		changeDialog(i.confirm(text), [el("p", null, el("bdi", null, issuer.issuer)), el("p", null, why)], text, {path, ...request}, {
 			call: admin,
 			danger,
-		}).then(() => location.reload());
+		});
 	/** @type {[string, () => any][]} */
 	const choices = [
 		[i.editIssuer, () => edit(issuer)],
@@ -265,7 +264,7 @@ const rulesCell = (label, count) =>
 
 adminPage(async ({sign_in: ways}) => {
 	const data = await allPages("admin/issuers?per_page=100", admin);
-	const setUp = () => setUpCi(data, admin).then(() => location.reload());
+	const setUp = () => setUpCi(data, admin);
 	const signsIn = (/** @type {Api.Issuer} */ issuer) =>
 		ways.issuers.some(({url}) => url.endsWith(`/oidc/${issuer.id}`));
 	const row = (/** @type {Api.Issuer} */ issuer) =>

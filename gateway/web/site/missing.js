@@ -21,7 +21,6 @@ export async function deletionNotice(path, reference, viewer) {
 		// The tag may have been deleted before its image.
 		if (isTag && (await api(`${path}/versions?tag=${reference}`)).data.length === 0)
 			await api(`${path}/tags/${reference}`, {method: "PUT", body: {digest, base_digest: ""}});
-		location.reload();
 	};
 	const wrong = el("p", {class: "wrong", role: "alert"});
 	const click = () => whileBusy(button, restore).catch(error => fill(wrong, error.message));

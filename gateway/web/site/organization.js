@@ -1,6 +1,6 @@
 // Shared by the pages of an organization: heading, navigation tabs, numbered paging, and autocomplete fields for users
 // and teams.
-import {accountAddress, api, autocompleteField, avatar, badge, changeDialog, el, fill, icon, loadInto, masthead, notFoundPage, nullIfNotFound, page, redirectTo, savedChoice, sendChange, sideMenu, signInAddress, t, tabs, translate} from "./core.js";
+import {accountAddress, api, autocompleteField, avatar, badge, changeDialog, el, fill, icon, loadInto, masthead, notFoundPage, nullIfNotFound, page, redirectTo, savedChoice, sendChange, sideMenu, signInAddress, t, tabs, translate, untilChanged} from "./core.js";
 import {allPages} from "./paging";
 import {newLoginOf} from "./renamed";
 import {texts} from "../text/organization";
@@ -15,9 +15,9 @@ const PLACES = {
 
 /** @typedef {keyof typeof PLACES} Place */
 /**
- * The context for drawing a page: the viewer's login, whether the registry accepts changes, whether the viewer can
- * read what owners can and make changes as one, and a function that reloads and redraws the page.
- * @typedef {{mine: string, mayChange: boolean, reviews?: boolean, manages: boolean, again: () => Promise<void>}} Scene
+ * The context for drawing a page: the viewer's login, whether the registry accepts changes, and whether the viewer can
+ * read what owners can and make changes as one.
+ * @typedef {{mine: string, mayChange: boolean, reviews?: boolean, manages: boolean}} Scene
  */
 
 const segments = location.pathname.split("/");
@@ -66,13 +66,8 @@ const OWNERS = {
 	audit: "read_audit_log",
 };
 
-/** @type {Promise<any> | undefined} */
-let profile;
-
-/** Loads the organization once, with the viewer's role and allowed actions. Resolves to null if it does not exist. */
-export function loadOrganization() {
-	return (profile ??= api(`orgs/${org}?include=viewer`).then(({data}) => data, nullIfNotFound));
-}
+/** Loads the organization, with the viewer's role and allowed actions. Resolves to null if it does not exist. */
+export const loadOrganization = untilChanged(() => api(`orgs/${org}?include=viewer`).then(({data}) => data, nullIfNotFound));
 
 const viewer = async () => (await loadOrganization())?.viewer;
 
@@ -165,26 +160,26 @@ export function organizationPage(here, load, draw, nameOf) {
 		const action = el("div"),
 			content = el("div"),
 			name = el("bdi");
-		const again = () =>
+		const drawContent = () =>
 			loadInto(content, async () => {
 				const loading = begun ?? load();
 				begun = null;
 				const data = await loading;
 				const reviews = owner || audits;
-				const [first, ...rest] = draw(data, {mine, mayChange, reviews, manages: owner && mayChange, again});
+				const [first, ...rest] = draw(data, {mine, mayChange, reviews, manages: owner && mayChange});
 				fill(action, first);
 				if (nameOf) fill(name, nameOf(data));
 				const locked = !owner && audits && ["general", "rules", "sso"].includes(here);
 				return locked ? el("fieldset", {class: "tidy", disabled: true}, rest) : rest;
 			});
 		const why = here in OWNERS && !owner && !audits && !state.sign_on_needed.includes(org) && (await viewer())?.actions[OWNERS[here]];
-		if (!why) await again();
+		if (!why) await drawContent();
 		else
 			fill(
 				content,
 				el("div", {class: "empty"}, icon("lock"), el("h2", null, (await translate(why)) ?? why.reason)),
 			);
-		if (nameOf) document.title = `${name.textContent} · ${document.title}`;
+		if (nameOf) document.title = `${name.textContent} · ${PLACES[here]} · ${org} · Packhouse`;
 		const place = PLACES[here];
 		const heading = el("h2", null, nameOf ? [el("a", {href: ADDRESSES[here]}, place), " / ", name] : place);
 		const body = [el("div", {class: "title"}, heading, action), content];

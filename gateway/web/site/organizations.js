@@ -49,10 +49,10 @@ function row(organization) {
 			{class: "act"},
 			changeMenu(
 				login,
-				menuItem(a.quota, () => askQuota(`orgs/${login}`, admin).then(() => location.reload())),
+				menuItem(a.quota, () => askQuota(`orgs/${login}`, admin)),
 				el("a", {href: `/organizations/${login}/settings/storage`}, texts.usage),
 				menuItem(a.rename, () => renameAccount("organizations", login)),
-				menuItem(a.delete, () => deleteOrganization(login, admin).then(() => location.reload())),
+				menuItem(a.delete, () => deleteOrganization(login, admin)),
 			),
 		),
 	);

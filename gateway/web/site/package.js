@@ -171,7 +171,6 @@ async function missingPage() {
 	const wrong = el("p", {class: "wrong", role: "alert"});
 	const restore = async () => {
 		await api(`${deleted}/${one.id}/restore`, {method: "POST"});
-		location.reload();
 	};
 	const button = el(
 		"button",

@@ -16,8 +16,8 @@ function select(title, choices, field, now) {
 	);
 }
 
-/** @param {{package_visibilities: string[]}} about @param {() => Promise<void>} again */
-function visibilities(about, again) {
+/** @param {{package_visibilities: string[]}} about */
+function visibilities(about) {
 	const wrong = el("p", {class: "wrong", role: "alert"});
 	const change = async () => {
 		fill(wrong);
@@ -27,7 +27,6 @@ function visibilities(about, again) {
 		try {
 			await save(texts.visibilities, {package_visibilities: chosen});
 			showToast(t.saved);
-			await again();
 		} catch (error) {
 			fill(wrong, /** @type {Error} */ (error).message);
 			for (const box of boxes.querySelectorAll("input"))
@@ -54,7 +53,7 @@ function visibilities(about, again) {
 organizationPage(
 	"rules",
 	() => api(`orgs/${org}`),
-	({data}, {again}) => {
+	({data}) => {
 		const allowed = VISIBILITIES.filter(one => data.package_visibilities?.includes(one));
 		return [
 			null,
@@ -68,7 +67,7 @@ organizationPage(
 					data.members_can_create_packages,
 				),
 			),
-			rule(texts.visibilities, texts.visibilitiesWhy, visibilities(data, again)),
+			rule(texts.visibilities, texts.visibilitiesWhy, visibilities(data)),
 			rule(
 				texts.first,
 				texts.firstWhy,

@@ -20,6 +20,7 @@ import {
 	signInAddress,
 	signOnAddress,
 	t,
+	untilChanged,
 } from "./core.js";
 import {checklist} from "./checklist";
 import {clientChoice, clientSetup, loginSteps, pushCommands} from "./commands";
@@ -162,18 +163,15 @@ function accessNotice({organizations, owned_organizations}) {
 	return joined && notice("", texts.needsRole(joined), " ", owners);
 }
 
-/** @type {Promise<any> | undefined} */
-let ownerOrganization;
-
-/** Loads the owner once. Resolves to null unless it is an organization. @param {import("./core.js").Session} state */
-function organizationOf({user, organizations}) {
+/** Loads the owner. Resolves to null unless it is an organization. */
+const organizationOf = untilChanged((/** @type {import("./core.js").Session} */ {user, organizations}) => {
 	const load = async () => {
 		if (user === null || owner === null || owner === user.login) return null;
 		if (!organizations.includes(owner) && (await api(`users/${encodeURIComponent(owner)}`)).data.type !== "Organization") return null;
 		return loadOrganization();
 	};
-	return (ownerOrganization ??= load().catch(() => null));
-}
+	return load().catch(() => null);
+});
 
 /** @param {import("./core.js").Session} state */
 async function emptyState(state) {

@@ -11,12 +11,12 @@ import {texts} from "../text/pattern_roles";
 const path = `orgs/${org}/package-roles`;
 
 /** @param {Api.PatternRole} one @param {Scene} scene */
-function row({id, team, team_name, robot, role, pattern}, {manages, again}) {
+function row({id, team, team_name, robot, role, pattern}, {manages}) {
 	const grantee = robot ?? `${org}/${team_name ?? team}`,
 		label = texts.roleOf(grantee, pattern);
 	const change = (/** @type {string} */ wanted) =>
-		sendChange(label, {method: "POST", path, body: {team, robot, pattern, role: wanted}}).then(again);
-	const remove = () => changeDialog(texts.removeTitle, label, t.remove, {method: "DELETE", path: `${path}/${id}`}).then(again);
+		sendChange(label, {method: "POST", path, body: {team, robot, pattern, role: wanted}});
+	const remove = () => changeDialog(texts.removeTitle, label, t.remove, {method: "DELETE", path: `${path}/${id}`});
 	return el(
 		"tr",
 		{"data-row": true},
@@ -78,7 +78,7 @@ async function showMatches({team, robot, pattern}) {
  * @param {Api.PatternRole[]} roles @param {Scene} scene @param {Grantee} [grantee]
  */
 export function drawRoles(roles, scene, grantee) {
-	const click = () => add(grantee).then(({data}) => Promise.all([scene.again(), showMatches(data)]));
+	const click = () => add(grantee).then(({data}) => showMatches(data));
 	const empty = grantee
 		? el("p", {class: "quiet"}, texts.noneHint)
 		: el("div", {class: "empty"}, icon("people"), el("h2", null, texts.none), el("p", null, texts.noneHint));

@@ -41,25 +41,22 @@ function nameOf(person) {
 }
 
 /** @param {Api.OrganizationMember} person @param {Scene} scene */
-function remove(person, {mine, again}) {
+function remove(person, {mine}) {
 	const own = person.login === mine;
 	return changeDialog(
 		own ? texts.leaveTitle(org) : texts.removeTitle(person.login, org),
 		person.mapped && t.byGroupWhy,
 		own ? texts.leave : texts.remove,
 		{method: "DELETE", path: `orgs/${org}/${outside ? "outside_collaborators" : "members"}/${person.login}`},
-	).then(() => (own ? location.assign("/") : again()));
+	).then(() => own && location.assign("/"));
 }
 
 /** @param {Api.OrganizationMember} person @param {Scene} scene */
 function row(person, scene) {
 	const manages = scene.manages,
 		own = person.login === scene.mine;
-	const change = async (/** @type {string} */ value) => {
-		const path = `orgs/${org}/memberships/${person.login}`;
-		await sendChange(texts.roleOf(person.login), {method: "PUT", path, body: {role: value}});
-		if (own) location.reload();
-	};
+	const change = (/** @type {string} */ value) =>
+		sendChange(texts.roleOf(person.login), {method: "PUT", path: `orgs/${org}/memberships/${person.login}`, body: {role: value}});
 	return el(
 		"tr",
 		{"data-row": true},
@@ -121,8 +118,7 @@ async function ensureInvitations() {
 	});
 }
 
-/** @param {Scene} scene */
-async function invite({again}) {
+async function invite() {
 	if (!(await ensureInvitations())) return;
 	const email = el("input", {id: "email", type: "email", maxlength: "254"}),
 		[teams, found] = teamField("teams"),
@@ -138,15 +134,14 @@ async function invite({again}) {
 	};
 	const content = [field(texts.email, email, texts.emailWhy), field(texts.teams, teams, found, texts.teamsWhy), roles];
 	const {data} = await showDialog(texts.inviteTitle(org), [content, accessNotice()], texts.createLink, create, {errors: {"teams.404": texts.noSuchTeam}});
-	await again();
 	await showInfo(texts.inviteTitle(org), el("div", null, el("p", null, texts.linkWhy), command(`${location.origin}/join#${data.invitation_token}`)));
 }
 
 /** @param {Api.Invitation[]} invitations @param {Scene} scene */
-function invitationTable(invitations, {manages, again}) {
+function invitationTable(invitations, {manages}) {
 	if (invitations.length === 0) return el("div", {class: "empty"}, el("h2", null, texts.noInvitations));
 	const revoke = (/** @type {number} */ id) =>
-		confirmDialog(texts.revokeTitle, texts.revokeWhy, texts.revoke, () => api(`orgs/${org}/invitations/${id}`, {method: "DELETE"})).then(again);
+		confirmDialog(texts.revokeTitle, texts.revokeWhy, texts.revoke, () => api(`orgs/${org}/invitations/${id}`, {method: "DELETE"}));
 	return table(
 		[[texts.email], [texts.role], [texts.teams], [texts.inviter], [texts.expires, "time"], ["", "act"]],
 		invitations.map(one =>
@@ -164,13 +159,12 @@ function invitationTable(invitations, {manages, again}) {
 	);
 }
 
-/** @param {Scene} scene */
-function add(scene) {
+function add() {
 	const [login, found] = personField("login"),
 		roles = roleChoice();
 	const inviteInstead = () => {
 		login.closest("dialog")?.close();
-		invite(scene);
+		invite();
 	};
 	const alternative = el("p", null, el("button", {type: "button", class: "wraps", click: inviteInstead}, texts.inviteInstead));
 	const send = async () => {
@@ -186,16 +180,16 @@ function add(scene) {
 		texts.add,
 		send,
 		{errors: {"login.404": name => `${t.noSuchUser(name)} ${texts.inviteHint}`}},
-	).then(scene.again);
+	);
 }
 
-/** The address #invite opens its dialog. @param {Scene} scene */
-function inviteButton(scene) {
+/** The address #invite opens its dialog. */
+function inviteButton() {
 	if (location.hash === "#invite") {
 		history.replaceState(null, "", location.pathname);
-		invite(scene);
+		invite();
 	}
-	return el("button", {type: "button", click: () => invite(scene)}, texts.invite);
+	return el("button", {type: "button", click: invite}, texts.invite);
 }
 
 /** @param {boolean} manages */
@@ -216,9 +210,9 @@ function filters(manages) {
 
 organizationPage("people", members, ({data, last, next}, scene) => [
 	scene.manages && [
-		inviteButton(scene),
+		inviteButton(),
 		" ",
-		el("button", {type: "button", class: "main", click: () => add(scene)}, texts.add),
+		el("button", {type: "button", class: "main", click: add}, texts.add),
 	],
 	filters(scene.manages),
 	invited && invitationTable(data, scene),

@@ -14,11 +14,13 @@ import {
 	fieldError,
 	fill,
 	guardUnsaved,
+	keep,
 	normalizeDuration,
 	notice,
 	onSubmit,
 	settingRow,
 	showDialog,
+	showResult,
 	showToast,
 	splitList,
 	t,
@@ -195,59 +197,54 @@ function controls(policy, {mayChange, ofOwner, signersPath}) {
 	return {cards, read};
 }
 
-/** @param {string} path of the policy @param {Api.Policy} stored @param {Options} options */
-export function policyForm(path, stored, options) {
-	const place = el("div");
-	if (stored.redacted) options = {...options, mayChange: false};
-	let isDirty = () => false;
-	guardUnsaved(() => isDirty());
-
-	/** @param {Api.Policy} policy */
-	const draw = policy => {
-		const base = policyBody(policy),
-			exists = policy.mode !== "off";
-		const {cards, read} = controls(base, options);
-		/** @type {Record<string, any>} */
-		const initial = read();
-		const edits = () => Object.entries(read()).filter(([key, value]) => !same(value, initial[key]));
-		isDirty = () => edits().length > 0;
-		const save = async () => {
-			const current = policyBody((await api(path)).data),
-				edited = Object.fromEntries(edits());
-			const conflict = Object.keys(edited).some(key => !same(current[key], base[key]));
-			if (conflict || exists !== (current.mode !== "off")) throw new ApiError(texts.conflict, 409);
-			const body = {...(exists ? current : initial), ...edited};
-			if (body.mode === "enforce" && !same(body, current)) {
-				if (!(await (await import("./policy_preview.js")).confirmEnforcement(path, body))) return;
-				// The dialog may have been open for a long time.
-				if (!same(policyBody((await api(path)).data), current)) throw new ApiError(texts.conflict, 409);
-			}
-			draw((await api(path, {method: "PUT", body})).data);
-			place.querySelector("[type=submit]").focus();
-			showToast(t.saved);
-			if (!options.ofOwner) return;
-			const matches = await (await import("./patterns.js")).storedMatches(path.replace(/\/policy$/, ""), "policy");
-			if (matches) place.querySelector("form > .wrong").before(matches);
-		};
-		const remove = () =>
-			changeDialog(texts.deleteTitle, null, texts.delete, {method: "DELETE", path}).then(() => draw({mode: "off"}));
-		const wrong = el("p", {class: "wrong", role: "alert"}),
-			unsaved = Object.assign(badge(t.unsaved, "warning"), {hidden: true});
-		const form = el(
-			"form",
-			{class: "tidy", input: () => (unsaved.hidden = !isDirty())},
-			!exists && notice("", texts.noPolicy),
-			!options.mayChange && notice("", texts.readOnly, policy.redacted && [" ", texts.redacted]),
-			(exists || options.mayChange) && el("fieldset", {class: "tidy", disabled: !options.mayChange}, cards),
-			wrong,
-			options.mayChange && el("div", {class: "switch"}, el("button", {type: "submit", class: "main"}, exists ? texts.save : texts.create), el("span", null, unsaved)),
-		);
-		fill(
-			place,
-			onSubmit(form, wrong, save),
-			exists && options.mayChange && dangerZone(settingRow(texts.delete, texts.deleteWhy, el("button", {type: "button", class: "danger", click: remove}, texts.delete))),
-		);
+/** @param {string} path of the policy @param {Api.Policy} policy @param {Options} options */
+export function policyForm(path, policy, options) {
+	if (policy.redacted) options = {...options, mayChange: false};
+	const base = policyBody(policy),
+		exists = policy.mode !== "off";
+	const {cards, read} = controls(base, options);
+	/** @type {Record<string, any>} */
+	const initial = read();
+	const edits = () => Object.entries(read()).filter(([key, value]) => !same(value, initial[key]));
+	let sent = initial;
+	const isDirty = () => !same(read(), sent);
+	guardUnsaved(isDirty);
+	const save = async () => {
+		const current = policyBody((await api(path)).data),
+			values = structuredClone(read()),
+			edited = Object.fromEntries(edits());
+		const conflict = Object.keys(edited).some(key => !same(current[key], base[key]));
+		if (conflict || exists !== (current.mode !== "off")) throw new ApiError(texts.conflict, 409);
+		const body = {...(exists ? current : initial), ...edited};
+		if (body.mode === "enforce" && !same(body, current)) {
+			if (!(await (await import("./policy_preview.js")).confirmEnforcement(path, body))) return;
+			// The dialog may have been open for a long time.
+			if (!same(policyBody((await api(path)).data), current)) throw new ApiError(texts.conflict, 409);
+		}
+		await api(path, {method: "PUT", body});
+		sent = values;
+		showToast(t.saved);
+		if (options.ofOwner)
+			showResult("matches", await (await import("./patterns.js")).storedMatches(path.replace(/\/policy$/, ""), "policy"));
 	};
-	draw(stored);
-	return place;
+	const remove = () =>
+		changeDialog(texts.deleteTitle, null, texts.delete, {method: "DELETE", path}).then(() => (sent = read()));
+	const wrong = el("p", {class: "wrong", role: "alert"}),
+		unsaved = Object.assign(badge(t.unsaved, "warning"), {hidden: true});
+	const form = el(
+		"form",
+		{class: "tidy", input: () => (unsaved.hidden = !isDirty())},
+		!exists && notice("", texts.noPolicy),
+		!options.mayChange && notice("", texts.readOnly, policy.redacted && [" ", texts.redacted]),
+		(exists || options.mayChange) && el("fieldset", {class: "tidy", disabled: !options.mayChange}, cards),
+		el("div", {id: "matches"}),
+		wrong,
+		options.mayChange && el("div", {class: "switch"}, el("button", {type: "submit", class: "main"}, exists ? texts.save : texts.create), el("span", null, unsaved)),
+	);
+	return el(
+		"div",
+		null,
+		keep("policy-form", onSubmit(form, wrong, save), isDirty),
+		exists && options.mayChange && dangerZone(settingRow(texts.delete, texts.deleteWhy, el("button", {type: "button", class: "danger", click: remove}, texts.delete))),
+	);
 }

@@ -57,28 +57,16 @@ function showEditor(path, base, source) {
  */
 export function readmeCard(path, about, source) {
 	const admin = about.viewer.role === "admin",
-		section = el("div", {class: "readme", id: "readme"});
-	const draw = (/** @type {Api.Readme | null} */ file) => {
-		const edit = async () => {
-			await showEditor(path, ownFile(file), source);
-			draw(await loadReadme(path));
-			section.querySelector("button").focus();
-			showToast(t.saved);
-		};
-		const button = admin && el("button", {type: "button", click: edit}, ownFile(file) ? t.editReadme : t.writeReadme);
-		// A chart usually has a README of its own, which is shown above.
-		if (!file && about.kind === "chart") return fill(section, el("p", {class: "below"}, button));
-		const inherited = file && !ownFile(file) && about.repository;
-		fill(
-			section,
-			card(
-				["README ", inherited && el("span", {class: "quiet"}, t.readmeOf(inherited.full_name))],
-				file ? markdownView(textOf(file), source) : el("p", {class: "quiet"}, t.noReadme),
-				button,
-			),
-		);
-	};
-	if (!about.readme && !admin) return null;
-	draw(about.readme);
-	return section;
+		file = about.readme;
+	if (!file && !admin) return null;
+	const edit = () => showEditor(path, ownFile(file), source).then(() => showToast(t.saved));
+	const button = admin && el("button", {type: "button", id: "edit-readme", click: edit}, ownFile(file) ? t.editReadme : t.writeReadme);
+	const inherited = file && !ownFile(file) && about.repository;
+	// A chart usually has a README of its own, which is shown above.
+	const content = !file && about.kind === "chart" ? el("p", {class: "below"}, button) : card(
+		["README ", inherited && el("span", {class: "quiet"}, t.readmeOf(inherited.full_name))],
+		file ? markdownView(textOf(file), source) : el("p", {class: "quiet"}, t.noReadme),
+		button,
+	);
+	return el("div", {class: "readme", id: "readme"}, content);
 }

@@ -11,13 +11,14 @@ import {
 	dangerZone,
 	el,
 	field,
-	fill,
 	formatDuration,
 	notice,
 	onSubmit,
+	redrawSoon,
 	session,
 	settingRow,
 	showDialog,
+	showResult,
 	showToast,
 	size,
 	splitList,
@@ -110,11 +111,11 @@ function packageList({mode}, {data, last}) {
 	];
 }
 
-/** @param {string} path @param {() => Promise<void>} refresh */
-function testCard(path, refresh) {
+/** @param {string} path */
+function testCard(path) {
 	const input = el("input", {id: "test-image", name: "package", "data-field": "tag", placeholder: "alpine:3", spellcheck: "false"}),
 		wrong = el("p", {class: "wrong", role: "alert"}),
-		result = el("div", {"aria-live": "polite"});
+		result = el("div", {id: "test-result", "aria-live": "polite"});
 	const form = el(
 		"form",
 		{class: "questions"},
@@ -124,22 +125,21 @@ function testCard(path, refresh) {
 	);
 	onSubmit(form, wrong, async () => {
 		const [, name, tag] = /** @type {string[]} */ (/^([^:]*):?(.*)$/.exec(input.value.trim()));
-		fill(result);
+		showResult(result.id);
 		const {data} = await api(`${path}/test`, {method: "POST", body: {package: name || undefined, tag: tag || undefined}});
 		const failure = data.state === "ok" ? texts.testFailed : stateName(data.state);
-		fill(
-			result,
+		showResult(
+			result.id,
 			data.ok
 				? notice("good", texts.testPassed, " ", data.digest && el("code", null, data.digest))
 				: notice("danger", el("strong", null, failure), " ", el("bdi", null, data.message)),
 		);
-		await refresh();
 	});
 	return card(texts.testTitle, [form, result]);
 }
 
-/** @param {string} path @param {Api.Remote} remote @param {() => Promise<void>} refresh */
-function runDialog(path, {mode}, refresh) {
+/** @param {string} path @param {Api.Remote} remote */
+function runDialog(path, {mode}) {
 	const names = el("input", {id: "run-packages", name: "packages", spellcheck: "false"}),
 		again = el("input", {type: "checkbox"});
 	const run = () => {
@@ -151,10 +151,7 @@ function runDialog(path, {mode}, refresh) {
 		field(t.packages, names, texts.runPackagesWhy),
 		mode === "pull" && el("label", null, again, texts.runAgain),
 	];
-	showDialog(texts.run, content, texts.run, run).then(() => {
-		showToast(mode === "cache" ? texts.expired : texts.queued);
-		return refresh();
-	});
+	showDialog(texts.run, content, texts.run, run).then(() => showToast(mode === "cache" ? texts.expired : texts.queued));
 }
 
 /** Tells a site admin why push rules are not editable. */
@@ -165,7 +162,7 @@ export function ownerOnlyNotice() {
 /** Explains why a remote sends no requests, and offers to activate it. @param {string} path @param {Api.Remote} remote @param {boolean} mayChange */
 function stoppedNotice(path, {active, disabled, creator, mode, url}, mayChange) {
 	if (active) return null;
-	const activate = () => api(path, {method: "PATCH", body: {active: true}}).then(() => location.reload());
+	const activate = () => api(path, {method: "PATCH", body: {active: true}});
 	const takeOver = async () => void showDialog(texts.takeOverTitle, el("p", null, texts.takeOverWhy(url)), texts.takeOver, activate);
 	return notice(
 		"warning",
@@ -204,33 +201,14 @@ async function cacheUsage({owner: {login}, url, team, share_private, has_passwor
 }
 
 /**
- * Loads a remote. The page polls its status while packages are waiting or failing, less often while nothing changes.
+ * Loads a remote.
  * @param {string} path @param {string} listAddress @param {Promise<boolean>} isOwner whether the viewer owns the account
  * @returns {Promise<(mayChange: boolean) => any[]>} draws the page's action, followed by its content
  */
 export async function remoteDetails(path, listAddress, isOwner) {
-	const summary = el("div"),
-		packages = el("div");
-	/** @type {Api.Remote} */
-	let remote,
-		shown = "",
-		delay = 0,
-		timer = 0;
-	const load = async () => {
-		const [one, list] = await Promise.all([api(path), numbered(`${path}/packages${filter && `?state=${filter}`}`, 30)]);
-		const state = JSON.stringify([one.data, list.data]);
-		delay = state === shown ? Math.min(delay * 1.5, 60000) : 2000;
-		if (state !== shown) {
-			fill(summary, facts(one.data));
-			fill(packages, packageList(one.data, list));
-		}
-		shown = state;
-		clearTimeout(timer);
-		if (one.data.active && one.data.status.waiting + one.data.status.failing > 0) timer = Number(setTimeout(refresh, delay));
-		return one.data;
-	};
-	const refresh = async () => void (remote = await load().catch(error => (showToast(error.message), remote)));
-	remote = await load();
+	const [found, list] = await Promise.all([api(path), numbered(`${path}/packages${filter && `?state=${filter}`}`, 30)]),
+		remote = /** @type {Api.Remote} */ (found.data);
+	if (remote.active && remote.status.waiting + remote.status.failing > 0) redrawSoon();
 	const usage = remote.mode === "cache" ? await cacheUsage(remote) : [];
 	const selects = [remote.packages, remote.tags, remote.delay_tags].some(list => list?.some(one => one !== "*"));
 	const mayCount = !(await session).user?.auditor || (await isOwner);
@@ -238,9 +216,9 @@ export async function remoteDetails(path, listAddress, isOwner) {
 		selects &&
 		mayCount &&
 		(await (await import("./patterns.js")).storedMatches(path.replace(/\/remotes\/\d+$/, ""), "remote", `${remote.id}`));
-	const run = async () => runDialog(path, remote, refresh);
-	const edit = async () => void (await import("./remote_form.js")).editRemote(path, remote.mode, remote).then(() => location.reload());
-	const deactivate = () => api(path, {method: "PATCH", body: {active: false}}).then(() => location.reload());
+	const run = async () => runDialog(path, remote);
+	const edit = async () => void (await import("./remote_form.js")).editRemote(path, remote.mode, remote);
+	const deactivate = () => api(path, {method: "PATCH", body: {active: false}});
 	const mayEdit = remote.mode !== "push" || (await isOwner);
 	return mayChange => [
 		el("a", {href: listAddress}, texts.all),
@@ -248,7 +226,7 @@ export async function remoteDetails(path, listAddress, isOwner) {
 		mayChange && !mayEdit && ownerOnlyNotice(),
 		card(
 			[modeName(remote.mode), " · ", el("bdi", null, remote.url)],
-			summary,
+			facts(remote),
 			mayChange &&
 				el(
 					"div",
@@ -259,7 +237,7 @@ export async function remoteDetails(path, listAddress, isOwner) {
 		),
 		matches,
 		...usage,
-		packages,
-		mayChange && [testCard(path, refresh), deletion(path, remote, listAddress)],
+		packageList(remote, list),
+		mayChange && [testCard(path), deletion(path, remote, listAddress)],
 	];
 }

@@ -12,7 +12,7 @@ import {
 import {editRepository} from "./repository";
 import {texts} from "../text/repositories";
 
-/** @typedef {Pick<import("./organization.js").Scene, "mayChange" | "again">} Scene */
+/** @typedef {Pick<import("./organization.js").Scene, "mayChange">} Scene */
 /** @typedef {{name: string, href: string | null, role: string, path: string}} Grant */
 
 const PERSONAL = location.pathname.startsWith("/settings/");
@@ -76,11 +76,11 @@ function drawList({owner, data, last, next}, {mayChange}) {
 /** @param {Api.Collaborator} user */
 const permissionOf = ({role_name, direct_role}) => PERMISSIONS[direct_role ?? role_name] ?? direct_role ?? role_name;
 
-/** @param {Grant} one @param {boolean} manages @param {Scene} scene */
-function grantRow({name, href, role, path}, manages, {again}) {
-	const click = () => changeDialog(texts.removeTitle(name), null, t.remove, {method: "DELETE", path}).then(again);
+/** @param {Grant} one @param {boolean} manages */
+function grantRow({name, href, role, path}, manages) {
+	const click = () => changeDialog(texts.removeTitle(name), null, t.remove, {method: "DELETE", path});
 	const change = (/** @type {string} */ permission) =>
-		sendChange(texts.roleOf(name), {method: "PUT", path, body: {permission}}).then(again);
+		sendChange(texts.roleOf(name), {method: "PUT", path, body: {permission}});
 	return el(
 		"li",
 		null,
@@ -96,8 +96,8 @@ function grantPath(kind, repository, name) {
 	return kind === "user" ? `repos/${repository}/collaborators/${quoted}` : `orgs/${org}/teams/${quoted}/repos/${repository}`;
 }
 
-/** @param {"user" | "team"} kind @param {string} repository @param {Grant[]} grants @param {boolean} manages @param {Scene} scene */
-function grantCard(kind, repository, grants, manages, scene) {
+/** @param {"user" | "team"} kind @param {string} repository @param {Grant[]} grants @param {boolean} manages */
+function grantCard(kind, repository, grants, manages) {
 	const labels = texts[kind];
 	const click = () => {
 		const [input, found] = kind === "user" ? personField("grantee") : teamField("grantee"),
@@ -116,12 +116,12 @@ function grantCard(kind, repository, grants, manages, scene) {
 				return api(grantPath(kind, repository, name), {method: "PUT", body: {permission: role.value}});
 			},
 			{errors: {"grantee.404": kind === "user" ? t.noSuchUser : t.noSuchTeam}},
-		).then(scene.again);
+		);
 	};
 	return card(
 		labels.title,
 		grants.length > 0
-			? [el("ul", {class: "grants"}, grants.map(one => grantRow(one, manages, scene))), el("p", {class: "quiet"}, labels.why)]
+			? [el("ul", {class: "grants"}, grants.map(one => grantRow(one, manages))), el("p", {class: "quiet"}, labels.why)]
 			: el("p", {class: "quiet"}, labels.none),
 		manages && el("button", {type: "button", click}, labels.add),
 	);
@@ -145,7 +145,7 @@ function packageCard(packages) {
 }
 
 /** @param {string} repository OWNER/NAME @param {import("./core.js").Answer} identities @param {Scene} scene */
-function identityCard(repository, identities, {mayChange, again}) {
+function identityCard(repository, identities, {mayChange}) {
 	const labels = texts.identities;
 	const item = (/** @type {Api.CiIdentity} */ one) => {
 		const click = () => {
@@ -160,7 +160,7 @@ function identityCard(repository, identities, {mayChange, again}) {
 				one.kind === "owner" && el("p", null, labels.ownerEffect),
 				field(labels.id, id, labels.idWhy),
 			];
-			showDialog(labels.acceptTitle(one.name), content, labels.accept, save).then(again);
+			showDialog(labels.acceptTitle(one.name), content, labels.accept, save);
 		};
 		return el(
 			"li",
@@ -215,8 +215,8 @@ function drawRepository({owner, repository, users, teams, packages, identities},
 		description && el("p", {class: "lead"}, el("bdi", null, description)),
 		el("p", {class: "line"}, badge(t.visibilities[repository.visibility]), source && el("bdi", {class: "quiet"}, source)),
 		packageCard(packages),
-		users && grantCard("user", full, userGrants, manages, scene),
-		teams && grantCard("team", full, teamGrants, manages, scene),
+		users && grantCard("user", full, userGrants, manages),
+		teams && grantCard("team", full, teamGrants, manages),
 		identities?.data.length > 0 && identityCard(full, identities, scene),
 		pages(Math.max(users?.last ?? 1, teams?.last ?? 1)),
 		manages &&
@@ -236,14 +236,11 @@ if (PERSONAL)
 		const action = el("div"),
 			content = el("div"),
 			title = t.accountPages.repositories;
-		/** @returns {Promise<void>} */
-		const again = () =>
-			loadInto(content, async () => {
-				const [first, ...rest] = draw(/** @type {any} */ (await load()), {mayChange: read_only === null, again});
-				fill(action, first);
-				return rest;
-			});
-		await again();
+		await loadInto(content, async () => {
+			const [first, ...rest] = draw(/** @type {any} */ (await load()), {mayChange: read_only === null});
+			fill(action, first);
+			return rest;
+		});
 		return [
 			accountHeader("repositories"),
 			el("div", {class: "title"}, el("h2", null, chosen ? [el("a", {href: LIST}, title), " / ", chosen] : title), action),

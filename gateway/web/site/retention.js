@@ -1,8 +1,8 @@
 // The form for the retention settings of an account or a package.
 // Edited rules are a draft, which can be previewed, until they are saved.
 import {
-	api, ApiError, badge, choice, el, fill, guardUnsaved, normalizeDuration, notice, onSubmit, showDialog, showErrors,
-	showToast, splitList, t, table, whileBusy,
+	api, ApiError, badge, choice, el, fill, guardUnsaved, keep, normalizeDuration, notice, onSubmit, showDialog, showErrors,
+	showResult, showToast, splitList, t, table, whileBusy,
 } from "./core.js";
 import {previewEffects} from "./retention_preview";
 import {
@@ -93,15 +93,12 @@ async function confirmSave(path, now, previewed, store) {
 
 /**
  * @param {string} path the account or package @param {Rules} now as they are stored @param {boolean} mayChange
- * @param {() => void} saved
  */
-export function retentionForm(path, now, mayChange, saved) {
+export function retentionForm(path, now, mayChange) {
 	/** @type {Rules} */
 	let draft = structuredClone(now);
 	const rows = el("div"),
-		seen = el("div", {class: "tidy", "aria-live": "polite"}),
 		conflict = el("div"),
-		matches = el("div"),
 		unsaved = el("span", {role: "status"}),
 		save = el("button", {type: "submit", class: "main"}, t.save),
 		wrong = el("p", {class: "wrong", role: "alert"});
@@ -110,10 +107,13 @@ export function retentionForm(path, now, mayChange, saved) {
 	const edits = () => differences(draft);
 	guardUnsaved(() => edits().length > 0);
 	const changed = () => {
-		fill(seen);
-		fill(matches);
-		save.disabled = edits().length === 0;
+		showResult("preview");
+		showResult("matches");
+		drawDraft();
 		if (!save.disabled) showToast("");
+	};
+	const drawDraft = () => {
+		save.disabled = edits().length === 0;
 		fill(unsaved, !save.disabled && badge(t.unsaved, "warning"));
 		fill(rows, ruleTable(draft.rules, edit, put));
 	};
@@ -133,12 +133,12 @@ export function retentionForm(path, now, mayChange, saved) {
 		const attributes = {value: [draft[key]].flat().join(", "), placeholder: texts.example(example), input};
 		return textField(key, texts[key], {...attributes, required: key === "minimum_age"}, texts.hints[key]);
 	};
-	const days = choice(texts.when, Object.entries(texts.whenChoices), "0", () => fill(seen));
+	const days = choice(texts.when, Object.entries(texts.whenChoices), "0", () => showResult("preview"));
 	days.id = "when";
 	const preview = async () => {
 		const shown = JSON.stringify(draft),
 			{content} = await previewDraft(path, structuredClone(draft), Number(days.value));
-		if (shown === JSON.stringify(draft)) fill(seen, content);
+		if (shown === JSON.stringify(draft)) showResult("preview", content);
 		fill(wrong, showErrors(form, new ApiError("", 0)) || null); // clears the errors of an earlier attempt
 	};
 	const look = el(
@@ -179,8 +179,7 @@ export function retentionForm(path, now, mayChange, saved) {
 			fill(conflict);
 			changed();
 			showToast(t.saved);
-			saved();
-			fill(matches, await (await import("./patterns.js")).storedMatches(path, "retention"));
+			showResult("matches", await (await import("./patterns.js")).storedMatches(path, "retention"));
 		};
 		await confirmSave(path, now, previewed, store);
 	};
@@ -206,10 +205,10 @@ export function retentionForm(path, now, mayChange, saved) {
 			el("div", {class: "line"}, el("label", {for: "when"}, texts.when), days, look, unsaved, save),
 			conflict,
 			wrong,
-			matches,
-			seen,
+			el("div", {id: "matches"}),
+			el("div", {id: "preview", class: "tidy", "aria-live": "polite"}),
 		),
 	);
-	changed();
-	return onSubmit(form, wrong, confirmAndSave, texts.errors);
+	drawDraft();
+	return keep("retention-form", onSubmit(form, wrong, confirmAndSave, texts.errors), () => edits().length > 0);
 }

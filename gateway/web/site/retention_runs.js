@@ -1,14 +1,14 @@
 // An owner's runs of the retention rules: the results, the next run, "Run now", and the undo of a run in all packages.
 import {
-	ago, api, badge, card, count, el, fill, loadInto, showDialog, showInfo, showToast, t, whileBusy,
+	ago, api, badge, card, count, el, redraw, redrawSoon, showDialog, showInfo, showToast, t, whileBusy,
 } from "./core.js";
 import {exemptionNotice} from "./cleanup_notices";
+import {withParameters} from "./platforms";
 import {previewNow} from "./retention_preview";
 import {texts} from "../text/retention_runs";
 
 const ROWS = 5;
 const SHOWN = 50; // images in a list
-const POLL_MS = 2000;
 
 /** @param {string} title @param {Api.RetentionRunImage[]} images */
 function imageList(title, images) {
@@ -50,21 +50,21 @@ function undoSummary({images, refused, exempt_until, dry_run}) {
 	];
 }
 
-/** @param {string} address of the undo @param {() => void} changed */
-async function undo(address, changed) {
+/** @param {string} address of the undo */
+async function undo(address) {
 	const plan = await sendUndo(address, true);
 	if (plan.images.length === 0) return void showInfo(texts.nothing, undoSummary(plan));
-	const restore = () => sendUndo(address, false).finally(changed);
+	const restore = () => sendUndo(address, false);
 	showDialog(texts.undoTitle, undoSummary(plan), texts.restore(plan.images.length), restore).then(result =>
 		result.refused.length > 0 ? showInfo(texts.incomplete, undoSummary(result)) : showToast(t.restored));
 	return undefined;
 }
 
-/** @param {string} path of the owner @param {() => void} changed */
-async function runNow(path, changed) {
+/** @param {string} path of the owner */
+async function runNow(path) {
 	const {deletes, content} = await previewNow(path),
 		start = () => api(`${path}/retention/runs`, {method: "POST"});
-	showDialog(texts.runTitle, content, texts.runNow, start, {danger: deletes}).then(changed);
+	showDialog(texts.runTitle, content, texts.runNow, start, {danger: deletes}).then(() => turnTo(1));
 }
 
 /** @param {string} label @param {() => Promise<void>} work */
@@ -84,41 +84,26 @@ function describe({state, images, packages, restored, failures, scheduled, reque
 		el("span", {class: "quiet"}, facts.filter(Boolean).map(fact => `${fact} · `), ago(started_at)));
 }
 
-/**
- * Fills `place`, and refreshes it while a run is under way. Returns the function that does so.
- * @param {HTMLElement} place @param {string} path of the owner @param {boolean} mayChange
- */
-export async function showRuns(place, path, mayChange) {
-	let page = 1, timer = 0, shown = "";
-	const load = async () => {
-		clearTimeout(timer);
-		/** @type {Api.RetentionRuns} */
-		const data = (await api(`${path}/retention/runs?per_page=${ROWS}&page=${page}`)).data;
-		if (data.runs.some(run => run.state !== "finished")) timer = setTimeout(poll, POLL_MS);
-		return data;
-	};
-	// Redrawing an unchanged list would take the focus from its buttons.
-	const poll = () => load().then(data => JSON.stringify(data.runs) === shown || fill(place, draw(data)), refresh);
-	/** @returns {Promise<void>} */
-	const refresh = () => loadInto(place, async () => draw(await load()));
-	const turnTo = (/** @type {number} */ number) => {
-		page = number;
-		return refresh();
-	};
+/** @param {number} number of a page of runs */
+function turnTo(number) {
+	history.replaceState(null, "", withParameters({page: number > 1 ? String(number) : null}));
+	return redraw();
+}
+
+/** @param {string} path of the owner @param {boolean} mayChange */
+export async function runsCard(path, mayChange) {
+	const page = Number(new URLSearchParams(location.search).get("page")) || 1;
+	/** @type {Api.RetentionRuns} */
+	const {runs, next_run_at: next} = (await api(`${path}/retention/runs?per_page=${ROWS}&page=${page}`)).data;
+	if (runs.some(run => run.state !== "finished")) redrawSoon();
 	const row = (/** @type {Api.RetentionRun} */ run) =>
 		el("li", null, describe(run), mayChange && run.restored < run.images &&
-			actionButton(texts.undo, () => undo(`${path}/retention/runs/${run.id}/restore`, refresh)));
-	const draw = (/** @type {Api.RetentionRuns} */ {runs, next_run_at: next}) => {
-		shown = JSON.stringify(runs);
-		const content = [
-			el("p", null, next === null ? texts.notScheduled : texts.next(ago(next, "long", texts.soon))),
-			runs.length > 0 && el("div", {class: "runs"}, el("ul", null, runs.map(row))),
-			page > 1 && [actionButton(texts.newer, () => turnTo(page - 1)), " "],
-			runs.length === ROWS && actionButton(texts.older, () => turnTo(page + 1)),
-		];
-		const start = () => runNow(path, () => turnTo(1));
-		return card(texts.title, content, mayChange && next !== null && actionButton(`${texts.runNow}…`, start));
-	};
-	await refresh();
-	return refresh;
+			actionButton(texts.undo, () => undo(`${path}/retention/runs/${run.id}/restore`)));
+	const content = [
+		el("p", null, next === null ? texts.notScheduled : texts.next(ago(next, "long", texts.soon))),
+		runs.length > 0 && el("div", {class: "runs"}, el("ul", null, runs.map(row))),
+		page > 1 && [el("button", {type: "button", click: () => turnTo(page - 1)}, texts.newer), " "],
+		runs.length === ROWS && el("button", {type: "button", click: () => turnTo(page + 1)}, texts.older),
+	];
+	return card(texts.title, content, mayChange && next !== null && actionButton(`${texts.runNow}…`, () => runNow(path)));
 }

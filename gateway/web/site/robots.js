@@ -1,6 +1,6 @@
 // /organizations/ORG/settings/robots: lists an organization's robots. With ?robot=NAME, shows its tokens and roles.
 import {
-	ago, api, card, changeDialog, dangerZone, el, errorFromResponse, field, icon, savedChoice, sendChange, settingRow,
+	ago, api, card, changeDialog, dangerZone, el, errorFromResponse, field, icon, keep, savedChoice, sendChange, settingRow,
 	showDialog, t, table,
 } from "./core.js";
 import {allPages} from "./paging";
@@ -15,8 +15,6 @@ const path = `orgs/${org}/robots`;
 const own = `${path}/${encodeURIComponent(name ?? "")}`;
 /** What the token of a new robot with each role allows. @type {Record<string, string>} */
 const TOKEN_RIGHTS = {read: "pull", write: "push", admin: "delete", none: "push"};
-/** Shows the tokens of new robots. It outlives a reload of the list. */
-const created = el("div");
 
 /** @param {Api.Robot} robot */
 function packageCreationChoice(robot) {
@@ -107,8 +105,7 @@ async function createRobot(form) {
 	}
 }
 
-/** @param {() => Promise<unknown>} reload */
-async function add(reload) {
+async function add() {
 	/** @param {string} id @param {Record<string, any>} more */
 	const input = (id, more) => el("input", {id, name: id, autocapitalize: "none", autocomplete: "off", ...more});
 	const login = input("name", {required: true, maxlength: "39"});
@@ -132,9 +129,7 @@ async function add(reload) {
 	const token = await showDialog(texts.add, content, texts.create, () => createRobot(new FormData(login.form)), {
 		errors: {"name.already_exists": t.nameTaken},
 	});
-	if (token) created.prepend(token);
-	await reload();
-	token?.querySelector("input")?.select();
+	if (token) document.getElementById("secrets")?.prepend(token);
 }
 
 /** @param {Api.Robot} robot */
@@ -147,9 +142,9 @@ if (name === null)
 	organizationPage(
 		"robots",
 		() => numbered(path),
-		({data, last}, {mayChange, again}) => [
-			mayChange && el("button", {type: "button", class: "main", click: () => add(again)}, texts.add),
-			created,
+		({data, last}, {mayChange}) => [
+			mayChange && el("button", {type: "button", class: "main", click: add}, texts.add),
+			keep("secrets", el("div")),
 			data.length > 0
 				? table([[texts.robot], [texts.roles], [t.tokens], [texts.makes], [t.use, "time"]], data.map(row))
 				: el(

@@ -46,8 +46,6 @@ const GUIDES = {
 	actions: "access.md#access-for-workflows-and-codespaces",
 	codespaces: "access.md#access-for-workflows-and-codespaces",
 };
-const top = el("div"),
-	sections = el("fieldset", {class: "settings"});
 
 /** @param {string} id */
 function cardOf(id) {
@@ -55,28 +53,18 @@ function cardOf(id) {
 	return Object.assign(card(title, CARDS[id](), GUIDES[id] && manualLink(GUIDES[id])), {id});
 }
 
-export async function draw() {
-	fill(
-		sections,
-		Object.keys(CARDS).filter(id => id !== "why" || !sections.disabled).map(cardOf),
+/** @param {boolean} disabled */
+function sections(disabled) {
+	return el(
+		"fieldset",
+		{class: "settings", disabled},
+		Object.keys(CARDS).filter(id => id !== "why" || !disabled).map(cardOf),
 		// A cached package cannot be renamed or transferred.
 		dangerZone(Object.entries(about.remote ? {delete: deletion} : DANGERS).map(([id, row]) => Object.assign(row(), {id}))),
 	);
-	fill(top, await packageHeader(here, "settings", about));
 }
 
-/** Makes a change, then reloads and redraws the settings. @param {() => Promise<any>} [work] */
-export async function save(work) {
-	const focused = document.activeElement?.id;
-	await work?.();
-	const found = await api(SHOWN).catch(nullIfNotFound);
-	if (found === null) return location.assign(accountAddress(owner)); // the caller has lost all access
-	about = await withReasons(found.data);
-	if (about.access === null) return location.reload(); // the caller has lost the admin role
-	await draw();
-	document.getElementById(focused || "")?.focus();
-	showToast(t.saved);
-}
+export const saved = () => showToast(t.saved);
 
 /**
  * A button that acts immediately, and shows any error below it.
@@ -103,12 +91,12 @@ export function repositoryFinder(id) {
 
 function source() {
 	const {repository} = about;
-	const connect = () => linkRepository(here, repositoryFinder("repository")).then(() => save());
+	const connect = () => linkRepository(here, repositoryFinder("repository")).then(saved);
 	const disconnect = () =>
-		changeDialog(`${s.disconnect}?`, null, s.disconnect, {method: "DELETE", path: `${path}/repository`}).then(() => save());
+		changeDialog(`${s.disconnect}?`, null, s.disconnect, {method: "DELETE", path: `${path}/repository`}).then(saved);
 	const keep = () => {
 		const change = {method: "PUT", path: `${path}/repository`, body: {repository: repository.full_name}};
-		changeDialog(`${s.keepLink}?`, null, s.keepLink, change, {danger: false}).then(() => save());
+		changeDialog(`${s.keepLink}?`, null, s.keepLink, change, {danger: false}).then(saved);
 	};
 	const line = el(
 		"div",
@@ -149,7 +137,7 @@ function names() {
 		changeDialog(`${s.end(`${alias.owner}/${alias.name}`)}?`, s.endWhy, s.endIt, {
 			method: "DELETE",
 			path: `${path}/aliases/${alias.owner}/${encodeURIComponent(encodeURIComponent(alias.name))}`,
-		}).then(() => save());
+		}).then(saved);
 	const aliases = about.aliases.map((/** @type {Api.PackageAlias} */ alias) => {
 		const text = `${alias.owner}/${alias.name}`;
 		return el("li", null, text, el("button", {type: "button", "aria-label": s.end(text), click: () => end(alias)}, "×"));
@@ -187,7 +175,7 @@ function visibility() {
 			}),
 		);
 		const request = () => ({method: "PUT", path: `${path}/visibility`, body: {visibility: wanted()}});
-		changeDialog(t.visibility, choices, t.save, request, {name, danger: false}).then(() => save());
+		changeDialog(t.visibility, choices, t.save, request, {name, danger: false}).then(saved);
 	};
 	return el(
 		"div",
@@ -281,10 +269,11 @@ page(`${t.settings} · ${full}`, async state => {
 	const {allowed, reason} = about.viewer.actions.settings;
 	if (about.access === null)
 		return [await packageHeader(here, "settings", about), el("div", {class: "empty"}, icon("lock"), el("p", null, reason))];
-	sections.disabled = !allowed;
-	await draw();
-	setTimeout(() => document.getElementById(location.hash.slice(1))?.scrollIntoView());
 	// Checking access changes nothing, so it stays outside the disabled settings.
 	const auditing = state.user.auditor && about.viewer.role !== "admin";
-	return [top, !allowed && [auditing ? notice("", s.auditing) : notice("warning", reason), cardOf("why")], sections];
-});
+	return [
+		await packageHeader(here, "settings", about),
+		!allowed && [auditing ? notice("", s.auditing) : notice("warning", reason), cardOf("why")],
+		sections(!allowed),
+	];
+}).then(() => document.getElementById(location.hash.slice(1))?.scrollIntoView());

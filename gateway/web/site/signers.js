@@ -64,14 +64,12 @@ async function editSigner(path, taken, old) {
 	};
 	const content = [field(t.name, name), field(t.type, type), Object.values(groups), old && el("p", {class: "quiet"}, texts.editWhy)];
 	await showDialog(old ? texts.editTitle : texts.add, content, t.save, save);
-	location.reload();
 }
 
 /** @param {string} path of the list @param {string} name */
 async function deleteSigner(path, name) {
 	const change = {method: "DELETE", path: `${path}/${encodeURIComponent(name)}`};
 	await changeDialog(texts.deleteTitle(name), texts.deleteWhy, texts.delete, change, {errors: {".409": texts.inUse}});
-	location.reload();
 }
 
 /** @param {string} path of the list @param {Api.Signer[]} signers @param {boolean} mayChange */

@@ -31,8 +31,8 @@ function ask(title, why, send) {
 	});
 }
 
-/** @param {Api.OrganizationSso | null} named @param {{name: string, issuer: string}[]} issuers @param {Scene} scene */
-function issuerChoice(named, issuers, {again}) {
+/** @param {Api.OrganizationSso | null} named @param {{name: string, issuer: string}[]} issuers */
+function issuerChoice(named, issuers) {
 	if (issuers.length === 0 && !named) return texts.noIssuers;
 	/** @type {[string, string][]} */
 	const choices = issuers.map(one => [one.issuer, one.name]);
@@ -40,14 +40,13 @@ function issuerChoice(named, issuers, {again}) {
 	return savedChoice(texts.issuer, [["", texts.noIssuer], ...choices], named?.issuer ?? "", async issuer => {
 		const send = () => (issuer === "" ? api(path, {method: "DELETE"}) : api(path, {method: "PUT", body: {issuer}}));
 		await (named?.authorized_tokens_count ? ask(texts.issuer, texts.issuerWhy, send) : send());
-		await again();
 	});
 }
 
 /** @param {Api.CredentialAuthorization} token @param {Scene} scene */
-function row(token, {mayChange, again}) {
+function row(token, {mayChange}) {
 	const send = () => api(`${authorizations}/${token.credential_id}`, {method: "DELETE"});
-	const withdraw = () => confirmDialog(`${texts.withdraw}?`, texts.withdrawWhy(token.login), texts.withdraw, send).then(again);
+	const withdraw = () => confirmDialog(`${texts.withdraw}?`, texts.withdrawWhy(token.login), texts.withdraw, send);
 	return el(
 		"tr",
 		{"data-row": true},
@@ -75,7 +74,7 @@ function row(token, {mayChange, again}) {
 
 organizationPage("sso", load, ({named, tokens, issuers}, scene) => [
 	null,
-	rule(texts.issuer, texts.issuerWhy, issuerChoice(named, issuers, scene)),
+	rule(texts.issuer, texts.issuerWhy, issuerChoice(named, issuers)),
 	named && [
 		rule(
 			texts.required,

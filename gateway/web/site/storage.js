@@ -14,7 +14,6 @@ const OF_PACKAGE = location.pathname.includes("/packages/container/"),
 	PLACE = location.pathname.endsWith("/retention") ? "retention" : "storage";
 const here = OF_PACKAGE ? packageHere(true) : null;
 const path = here?.path ?? (OWN ? "user" : `orgs/${org}`);
-const header = here && packageHeader(here, "storage");
 
 /** @param {any} used */
 function usageSummary(used) {
@@ -45,7 +44,6 @@ function quota(used) {
 	const change = async () => {
 		const [{askQuota}, {admin}] = await Promise.all([import("./quota.js"), import("./admin.js")]);
 		await askQuota(OWN ? `users/${mine}` : path, OF_PACKAGE ? api : admin);
-		location.reload();
 	};
 	return (
 		mayChange &&
@@ -110,17 +108,18 @@ function draw(used, mayChange, inherited) {
 	const usage = card(texts.storage, usageSummary(used), mayChange && quota(used));
 	if (!OF_PACKAGE && PLACE === "storage")
 		return [usage, el("p", {class: "part"}, el("a", {href: "retention"}, texts.toRules)), largestPackages(used.packages), linkToAll(used.packages.length)];
-	const runs = el("div", {"aria-busy": "true"}),
-		shown = OF_PACKAGE ? null : import("./retention_runs.js").then(({showRuns}) => showRuns(runs, path, mayChange));
-	const form = retentionForm(path, used.retention, mayChange, () => shown?.then(refresh => refresh()));
-	const rules = [el("p", {class: "quiet"}, texts.rulesWhy), inherited, pauseNotice(used.cleanup_pause), form, shown && runs];
+	const runs = !OF_PACKAGE && el("div");
+	if (runs) loadInto(runs, async () => (await import("./retention_runs.js")).runsCard(path, mayChange));
+	const form = retentionForm(path, used.retention, mayChange);
+	const rules = [el("p", {class: "quiet"}, texts.rulesWhy), inherited, pauseNotice(used.cleanup_pause), form, runs];
 	return [OF_PACKAGE && usage, el("section", {class: OF_PACKAGE ? "part tidy" : "tidy"}, (OF_PACKAGE || OWN) && el("h2", null, texts.rules), rules)];
 }
 
 if (OWN || here !== null)
 	page(here ? `${here.full} · ${t.packageTabs.storage}` : t.accountPages[PLACE], async ({user, owned_organizations}) => {
 		if (user === null) return redirectTo(signInAddress());
-		const mayChange = await mayChangeSettings(here);
+		const header = here && packageHeader(here, "storage"),
+			mayChange = await mayChangeSettings(here);
 		mine = user.login;
 		const content = el("div");
 		if (here !== null) {

@@ -30,22 +30,21 @@ const load = async () => {
 
 /**
  * A button that removes something from the team after confirmation.
- * @param {string} what @param {Team} team @param {string} address @param {Scene} scene
+ * @param {string} what @param {Team} team @param {string} address
  */
-function removeButton(what, team, address, {again}) {
+function removeButton(what, team, address) {
 	const remove = () =>
-		changeDialog(texts.removeTitle(what, team.name), null, texts.remove, {method: "DELETE", path: path + address}).then(again);
+		changeDialog(texts.removeTitle(what, team.name), null, texts.remove, {method: "DELETE", path: path + address});
 	return el("button", {type: "button", click: remove}, texts.remove);
 }
 
-/** @param {Api.TeamMember} member @param {Team} team @param {Scene} scene */
-function memberRow(member, team, scene) {
+/** @param {Api.TeamMember} member @param {Team} team */
+function memberRow(member, team) {
 	const manages = team.viewer.actions.manage.allowed && !member.inherited,
 		address = `/memberships/${encodeURIComponent(member.login)}`;
 	const change = async (/** @type {string} */ role) => {
 		const {data} = await sendChange(texts.roleOf(member.login), {method: "PUT", path: path + address, body: {role}});
 		if (data.role !== role) throw new ApiError(texts.ownerMaintains, 0);
-		if (member.login === scene.mine) await scene.again();
 	};
 	return el(
 		"tr",
@@ -72,7 +71,7 @@ function memberRow(member, team, scene) {
 			member.mapped && [" ", badge(t.byGroup, "", undefined, t.byGroupWhy)],
 			stateBadge(member),
 		),
-		el("td", {class: "act"}, manages && removeButton(member.login, team, address, scene)),
+		el("td", {class: "act"}, manages && removeButton(member.login, team, address)),
 	);
 }
 
@@ -91,7 +90,7 @@ function repositoryRow(repository, team, scene) {
 		el(
 			"td",
 			{class: "act"},
-			scene.manages && removeButton(repository.name, team, `/repos/${repository.full_name}`, scene),
+			scene.manages && removeButton(repository.name, team, `/repos/${repository.full_name}`),
 		),
 	);
 }
@@ -128,7 +127,7 @@ function roleChoices(legend, choices) {
 }
 
 /** Adding a user from outside also makes them a member of the organization, so that needs consent. @param {Team} team @param {Scene} scene */
-function addMember(team, {again, manages}) {
+function addMember(team, {manages}) {
 	const [login, found] = personField("login", `orgs/${org}/members`),
 		role = roleChoices(
 			texts.role,
@@ -163,11 +162,10 @@ function addMember(team, {again, manages}) {
 		texts.add,
 		add,
 		{errors: {"login.404": t.noSuchUser}},
-	).then(again);
+	);
 }
 
-/** @param {Scene} scene */
-function addRepository({again}) {
+function addRepository() {
 	const role = roleChoices(texts.role, PERMISSIONS.filter(([value]) => value !== "triage" && value !== "maintain"));
 	const [name, found] = autocompleteField({id: "repository", required: true}, async (words, read) => {
 		const repositories = await read(`orgs/${org}/repos?per_page=8${words && `&q=${words}`}`);
@@ -185,7 +183,7 @@ function addRepository({again}) {
 		[el("div", {class: "field"}, el("label", {for: "repository"}, texts.repository), name, found), role],
 		texts.save,
 		add,
-	).then(again);
+	);
 }
 
 /** @param {Team} team */
@@ -247,7 +245,7 @@ organizationPage(
 			members.length > 0
 				? table(
 						[[texts.person], [""], [texts.role], ["", "act"]],
-						members.map((/** @type {Api.TeamMember} */ one) => memberRow(one, team, scene)),
+						members.map((/** @type {Api.TeamMember} */ one) => memberRow(one, team)),
 					)
 				: el("p", {class: "quiet"}, texts.noMembers),
 			pages(Math.ceil(team.members_count / 100)),
@@ -265,7 +263,7 @@ organizationPage(
 					el(
 						"p",
 						{class: "below"},
-						el("button", {type: "button", click: () => addRepository(scene)}, texts.addRepository),
+						el("button", {type: "button", click: addRepository}, texts.addRepository),
 					),
 			),
 			rolesSection(team.package_roles, scene, {team: slug}),

@@ -2,7 +2,7 @@
 // token.
 import {clientChoice, clientSetup, loginCommand} from "./commands";
 import {
-	ago, api, ApiError, command, copyButton, el, fill, icon, showDialog, showInfo, showToast, splitList, t, table,
+	ago, api, ApiError, command, copyButton, el, fill, icon, keep, showDialog, showInfo, showToast, splitList, t, table,
 	whileBusy,
 } from "./core.js";
 
@@ -57,7 +57,7 @@ function derivedTokens(result, list) {
 
 /**
  * Shows the effect that the server computes, and revokes the token once the user confirms it.
- * @param {string} path @param {string} name @returns {Promise<number[]>} the derived tokens that were revoked too
+ * @param {string} path @param {string} name
  */
 async function revokeToken(path, name) {
 	const {data: preview} = await api(`dry-run/${path}`, {method: "DELETE"}),
@@ -74,7 +74,6 @@ async function revokeToken(path, name) {
 	// The token may have created more while the dialog was open.
 	if (data && JSON.stringify(data) !== JSON.stringify(preview))
 		showInfo(t.revoked, [derivedTokens(data, "revoked"), derivedTokens(data, "remaining")]);
-	return data?.revoked.map(one => one.id) ?? [];
 }
 
 /** @param {Api.Token} token @param {Holder} holder @param {any} [more] shown below its name */
@@ -82,17 +81,13 @@ function tokenRow(token, holder, more) {
 	const label = token.imported_username ?? `…${token.token_last_eight}`;
 	const revoke = () =>
 		revokeToken(`${holder.path}/${token.id}`, token.note || label).then(
-			ids => {
-				for (const id of ids) document.querySelector(`[data-token="${id}"]`)?.remove();
-				line.remove();
-				showToast(t.revoked);
-			},
+			() => showToast(t.revoked),
 			error => showToast(error.message),
 		);
 	const places = token.limits.map(limit =>
 		limit.package ? `${limit.namespace}/${limit.package}` : `${limit.namespace}/…`,
 	);
-	const line = el(
+	return el(
 		"tr",
 		{"data-row": true, "data-token": token.id},
 		el(
@@ -112,7 +107,6 @@ function tokenRow(token, holder, more) {
 		el("td", {class: "time", "data-label": t.use}, lastUseOf(token)),
 		el("td", {class: "act"}, el("button", {type: "button", click: revoke}, t.revoke)),
 	);
-	return line;
 }
 
 /** @param {HTMLElement[]} rows of tokenRow() */
@@ -322,38 +316,19 @@ function newToken({path, others}, done, asked = new URLSearchParams()) {
  */
 export function tokenManager(holder, tokens, {empty, open, asked, more}) {
 	const draw = (/** @type {Api.Token} */ token) => tokenRow(token, holder, more?.(token));
-	const place = el("div"),
+	const place = keep("secrets", el("div")),
 		rows = el("div", null, tokens.length > 0 ? tokenTable(tokens.map(draw)) : el("p", {class: "lead"}, empty));
-	const show = () => {
-		button.hidden = true;
-		fill(
-			place,
-			newToken(
-				holder,
-				token => {
-					fill(place, revealToken(token.token, holder.login, token.note));
-					const table = rows.querySelector("tbody");
-					if (table) table.prepend(draw(token));
-					else fill(rows, tokenTable([draw(token)]));
-					button.hidden = false;
-					place.scrollIntoView({block: "nearest"});
-				},
-				asked,
-			),
-		);
+	const shown = () => /** @type {HTMLElement} */ (document.getElementById(place.id)); // a redraw may have kept an earlier one
+	const form = () =>
+		newToken(holder, token => {
+			fill(shown(), revealToken(token.token, holder.login, token.note));
+			shown().scrollIntoView({block: "nearest"});
+		}, asked);
+	const click = () => {
+		if (!shown().querySelector("form")) fill(shown(), form());
+		shown().querySelector("input")?.focus();
 	};
-	const button = el(
-		"button",
-		{
-			type: "button",
-			class: "main",
-			click: () => {
-				show();
-				place.querySelector("input")?.focus();
-			},
-		},
-		t.newToken,
-	);
-	if (open) show();
+	const button = el("button", {type: "button", class: "main", click}, t.newToken);
+	if (open) fill(place, form());
 	return [button, place, rows];
 }

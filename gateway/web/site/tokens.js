@@ -1,5 +1,5 @@
 // /settings/tokens: the user's tokens and their single sign-on authorizations.
-import {accountHeader, api, el, fill, loadInto, page, redirectTo, signInAddress, signOnAddress, t, whileBusy} from "./core.js";
+import {accountHeader, api, el, fill, page, redirectTo, signInAddress, signOnAddress, t, whileBusy} from "./core.js";
 import {allPages} from "./paging";
 import {tokenManager} from "./token";
 import {texts} from "../text/tokens";
@@ -11,44 +11,17 @@ const OTHERS = ["repo", "read:org", "admin:org", "user", "read:audit_log", "read
  * @param {Api.Token} token @param {Api.TokenSso} demand
  */
 function authorization(token, {organization: org, login_url, signed_in, authorized}) {
-	const line = el("div", {class: "quiet"});
-	const draw = (/** @type {boolean} */ counts) =>
-		fill(
-			line,
-			counts ? texts.authorized(org) : texts.notAuthorized(org),
-			" ",
-			counts || signed_in ? button(counts) : el("a", {href: signOnAddress(login_url)}, texts.signOn),
-		);
-	const button = (/** @type {boolean} */ counts) => {
-		const wrong = el("span", {class: "wrong", role: "alert"});
-		const one = el(
-			"button",
-			{
-				type: "button",
-				class: "link",
-				click: () =>
-					whileBusy(one, () =>
-						api(`user/tokens/${token.id}/sso/${org}`, {method: counts ? "DELETE" : "PUT"}).then(
-							() => draw(!counts),
-							error => fill(wrong, error.message),
-						),
-					),
-			},
-			counts ? texts.withdraw : texts.authorize,
-		);
-		return [one, wrong];
-	};
-	draw(authorized);
-	return line;
-}
-
-/** The same for a new token, which is not authorized anywhere yet. @param {Api.Token} token */
-function newTokenAuthorizations(token) {
-	const place = el("div");
-	loadInto(place, async () =>
-		(await api("user/sso")).data.map((/** @type {Api.TokenSso} */ one) => authorization(token, {...one, authorized: false})),
+	const wrong = el("span", {class: "wrong", role: "alert"});
+	const send = () => api(`user/tokens/${token.id}/sso/${org}`, {method: authorized ? "DELETE" : "PUT"});
+	const click = () => whileBusy(button, send).catch(error => fill(wrong, error.message));
+	const button = el("button", {type: "button", class: "link", click}, authorized ? texts.withdraw : texts.authorize);
+	return el(
+		"div",
+		{class: "quiet"},
+		authorized ? texts.authorized(org) : texts.notAuthorized(org),
+		" ",
+		authorized || signed_in ? [button, wrong] : el("a", {href: signOnAddress(login_url)}, texts.signOn),
 	);
-	return place;
 }
 
 page(t.tokens, async ({user}) => {
@@ -59,7 +32,7 @@ page(t.tokens, async ({user}) => {
 		empty: t.needToken,
 		open: data.length === 0 || location.pathname.endsWith("/new"),
 		asked: new URLSearchParams(location.search),
-		more: token => (token.sso ? token.sso.map(one => authorization(token, one)) : newTokenAuthorizations(token)),
+		more: token => token.sso?.map(one => authorization(token, one)),
 	});
 	return [
 		accountHeader("tokens"),

@@ -1,6 +1,6 @@
 // What a version's page shows of its trust report: the policy's verdict, origin, signers, attestations and scan results.
 // version.js loads it only if a scanner or a policy concerns the version.
-import {ago, api, badge, card, el, fill, icon, loadInto, notice, showToast, whileBusy} from "./core.js";
+import {ago, api, badge, card, el, icon, loadInto, notice, redrawSoon, showToast, whileBusy} from "./core.js";
 import {findings, upgradeLine} from "./findings";
 import {withParameters} from "./platforms";
 import {violationText} from "./reason";
@@ -8,9 +8,6 @@ import {severityBar, severityNames, toneOf, trustHeading} from "./trust_marks";
 import {texts} from "../text/trust";
 
 /** @typedef {ReturnType<typeof import("./listing.js").packageHere>} Here */
-
-const POLL_MS = 2000;
-const POLLS = 60; // the interval grows, so that these last for about ten minutes
 
 const RELEASE = /^(v\d+|\d+\.\d+)(\.\d+)*/i;
 
@@ -158,14 +155,10 @@ function inProgress({scan, policy, attachments, verifying}) {
 export async function trustReport(here, version, state, {tab, image, changed}) {
 	const path = `${here.path}/versions/${version.id}`,
 		role = state.read_only === null ? version.viewer.role : "none";
-	const verdictPlace = el("div"),
-		allowed = el("div"),
-		summary = el("div", {class: "tidy"}),
-		tables = el("div", {class: "tidy"});
-	let shown = "",
-		listed = "",
-		searched = false,
-		timer = 0;
+	/** @type {Api.TrustReport} */
+	const trust = (await api(`${path}/trust`)).data,
+		{scan, policy} = trust;
+	if (inProgress(trust)) redrawSoon();
 
 	/** @param {string} label @param {() => Promise<any>} work @param {Record<string, any>} [attributes] */
 	const action = (label, work, attributes) => {
@@ -177,71 +170,40 @@ export async function trustReport(here, version, state, {tab, image, changed}) {
 	const exceptionButton = subject =>
 		action(
 			"digest" in subject ? texts.exemptVersion : texts.addException,
-			async () => {
-				const saved = () => {
-					listed = "";
-					refresh(5).catch(error => showToast(error.message));
-				};
-				await (await import("./exception.js")).addException(here, state, subject, saved);
-			},
+			async () => (await import("./exception.js")).addException(here, state, subject),
 			{class: "link"},
 		);
 	const scanAgain = async () => {
 		await api(`${path}/scan`, {method: "POST"});
 		showToast(texts.queued);
-		await refresh();
 	};
 
-	/** @param {Api.TrustReport} trust */
-	const draw = trust => {
-		const {scan, policy} = trust;
-		const excepts = role === "admin" && policy.state !== "none";
-		const rescans = ["write", "admin"].includes(role) && ["done", "failed"].includes(scan.state);
-		const sbom = scan.state === "done" && image && `/api/v3/${here.path}/versions/${image.id}/sbom`;
-		const actions = [
-			sbom && el("a", {class: "button", href: sbom, download: `${here.name.replace(/.*\//, "")}-${image.id}.cdx.json`}, icon("download"), texts.sbom(image.name)),
-			rescans && action(scan.pending ? texts.queued : texts.scanAgain, scanAgain, {disabled: scan.pending}),
-		];
-		const facts = definitions([
-			[texts.origin, trust.origin && originText(trust.origin)],
-			[texts.running, tab === "overview" && trust.running?.join(", ")],
-			[texts.signedBy, trust.signed_by.join(", ") || texts.noSigner],
-			[texts.attachments, tab === "attachments" && trust.attachments.length > 0 && trust.attachments.map(one => attachment(one, here))],
-		]);
-		const scanned = scan.state !== "unsupported",
-			all = scanned && el("a", {href: withParameters({tab: "vulnerabilities"})}, texts.fullReport);
-		changed(trust);
-		fill(verdictPlace, verdict(policy, here, [allowed, excepts && exceptionButton({digest: version.name})]));
-		if (!searched && policy.violations.some(one => one.rule !== "waiting")) {
-			searched = true;
-			allowedTagLink(here, version).then(link => fill(allowed, link), () => null);
-		}
-		if (tab === "vulnerabilities") fill(summary, scanSummary(trust, actions));
-		else if (tab === "overview") fill(summary, card(trustHeading, [scanned && scanSummary(trust, null), trust.vulnerabilities?.fixable ? tables : null, facts], all));
-		else fill(summary, facts);
-		// The tables keep their filters and page unless their rows can have changed.
-		const rows = JSON.stringify([scan.state, scan.scanned_at, scan.partial, scan.stale, trust.vulnerabilities, excepts]);
-		if (rows !== listed && tab === "overview" && trust.vulnerabilities?.fixable) fill(tables, firstUpgrades(path));
-		if (rows !== listed && tab === "vulnerabilities")
-			fill(
-				tables,
-				scan.state === "done" &&
-					findings(path, version.kind === "index",
-						excepts ? vulnerability => exceptionButton({vulnerability}) : null, scan),
-			);
-		listed = rows;
+	const excepts = role === "admin" && policy.state !== "none";
+	const rescans = ["write", "admin"].includes(role) && ["done", "failed"].includes(scan.state);
+	const sbom = scan.state === "done" && image && `/api/v3/${here.path}/versions/${image.id}/sbom`;
+	const actions = [
+		sbom && el("a", {class: "button", href: sbom, download: `${here.name.replace(/.*\//, "")}-${image.id}.cdx.json`}, icon("download"), texts.sbom(image.name)),
+		rescans && action(scan.pending ? texts.queued : texts.scanAgain, scanAgain, {disabled: scan.pending}),
+	];
+	const facts = definitions([
+		[texts.origin, trust.origin && originText(trust.origin)],
+		[texts.running, tab === "overview" && trust.running?.join(", ")],
+		[texts.signedBy, trust.signed_by.join(", ") || texts.noSigner],
+		[texts.attachments, tab === "attachments" && trust.attachments.length > 0 && trust.attachments.map(one => attachment(one, here))],
+	]);
+	const scanned = scan.state !== "unsupported",
+		all = scanned && el("a", {href: withParameters({tab: "vulnerabilities"})}, texts.fullReport);
+	changed(trust);
+	const allowed = el("div");
+	if (policy.violations.some(one => one.rule !== "waiting")) loadInto(allowed, () => allowedTagLink(here, version).catch(() => null));
+	const part = (/** @type {any} */ content) => el("div", {class: "tidy"}, content);
+	/** @type {Record<string, () => HTMLElement[]>} */
+	const content = {
+		overview: () => [part(card(trustHeading, [scanned && scanSummary(trust, null), trust.vulnerabilities?.fixable ? firstUpgrades(path) : null, facts], all))],
+		vulnerabilities: () => [
+			part(scanSummary(trust, actions)),
+			part(scan.state === "done" && findings(path, version.kind === "index", excepts ? vulnerability => exceptionButton({vulnerability}) : null, scan)),
+		],
 	};
-
-	/** @param {number} [least] how often to poll even if nothing is pending: the keeper applies a new policy with a delay */
-	const refresh = async (least = 0, polls = 0) => {
-		/** @type {Api.TrustReport} */
-		const trust = (await api(`${path}/trust`)).data;
-		if (JSON.stringify(trust) !== shown || listed === "") draw(trust);
-		shown = JSON.stringify(trust);
-		clearTimeout(timer);
-		if (polls < (inProgress(trust) ? POLLS : least))
-			timer = setTimeout(() => refresh(least, polls + 1).catch(error => showToast(error.message)), POLL_MS + polls * 250);
-	};
-	await refresh();
-	return {verdict: verdictPlace, content: tab === "vulnerabilities" ? [summary, tables] : [summary]};
+	return {verdict: verdict(policy, here, [allowed, excepts && exceptionButton({digest: version.name})]), content: content[tab]?.() ?? [part(facts)]};
 }

@@ -81,8 +81,8 @@ export async function retryWithCode(error, path, options) {
 	return response;
 }
 
-/** @param {string} login @param {() => any} changed called after a change, which may end other sessions */
-export async function twoFactorCard(login, changed) {
+/** @param {string} login */
+export async function twoFactorCard(login) {
 	const place = el("div");
 	const draw = async () => {
 		/** @type {Api.TwoFactor} */
@@ -92,7 +92,7 @@ export async function twoFactorCard(login, changed) {
 			const content = [field(t.password, el("input", password))];
 			if (enabled && !(replaceable && method === "PUT")) content.push(codeField("code", texts.code, texts.codeHint));
 			if (method === "PUT") content.push(...(await enrollmentFields(login, enabled)));
-			if (await askAndSend(title, content, path, {method})) await Promise.all([loadInto(place, draw), changed()]);
+			await askAndSend(title, content, path, {method});
 		};
 		const button = (/** @type {string} */ title, /** @type {string} */ method, path = PATH) =>
 			el("button", {type: "button", click: () => change(title, method, path).catch(error => showToast(error.message))}, title);

@@ -37,31 +37,25 @@ function newUser() {
 		{errors: {"login.already_exists": t.nameTaken, login: t.loginRule, "email.already_exists": u.emailTaken}},
 	)
 		.then(async ({data}) => ((await session).sign_in.password ? showLink(data.login) : undefined))
-		.then(
-			() => location.reload(),
-			error => showToast(error.message),
-		);
+		.catch(error => showToast(error.message));
 }
 
 /** @param {string} login */
 async function deleteUser(login) {
 	const change = {method: "DELETE", path: `admin/users/${login}`};
 	await changeDialog(u.deleteQuestion(login), u.deleteWhy, u.delete, change, {name: login, call: admin});
-	location.reload();
 }
 
 /** @param {string} login */
 async function resetTwoFactor(login) {
 	const reset = () => admin(`admin/users/${login}/two-factor`, {method: "DELETE"});
 	await confirmDialog(u.resetTwoFactor, u.resetTwoFactorWhy(login), u.resetTwoFactor, reset);
-	location.reload();
 }
 
 /** @param {string} login */
 async function signOut(login) {
 	const send = () => admin(`admin/users/${login}/sessions`, {method: "DELETE"});
 	await showDialog(u.signOutQuestion(login), el("p", null, u.signOutWhy), u.signOut, send);
-	location.reload();
 }
 
 /** The name is editable, so that a former name can be released too. @param {string} login */
@@ -69,7 +63,6 @@ async function releaseUsername(login) {
 	const name = el("input", {id: "released", required: true, maxlength: "39", spellcheck: "false", value: login});
 	const release = () => admin(`admin/usernames/${encodeURIComponent(name.value.trim())}`, {method: "DELETE"});
 	await showDialog(u.release, [el("p", null, u.releaseWhy), field(t.login, name)], u.release, release, {danger: true});
-	location.reload();
 }
 
 /** Lists a user's identities at providers, and links another one. @param {string} login */
@@ -141,7 +134,7 @@ function menu(user, self) {
 		login,
 		user.suspended_at === null && menuItem(u.passwordLink, () => showLink(login)),
 		!self && user.two_factor_authentication && menuItem(u.resetTwoFactor, () => resetTwoFactor(login)),
-		menuItem(a.quota, () => askQuota(`users/${login}`, admin).then(() => location.reload())),
+		menuItem(a.quota, () => askQuota(`users/${login}`, admin)),
 		menuItem(u.identities, () => editIdentities(login)),
 		menuItem(a.rename, () => renameAccount("users", login)),
 		menuItem(u.release, () => releaseUsername(login)),
@@ -150,7 +143,6 @@ function menu(user, self) {
 			userActions(user).map(([text, question, why, method, path, danger = false]) =>
 				menuItem(text, async () => {
 					await changeDialog(question, why, text, {method, path, body: {}}, {call: admin, danger});
-					location.reload();
 				}),
 			),
 		!self && menuItem(a.delete, () => deleteUser(login)),

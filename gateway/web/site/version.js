@@ -21,6 +21,7 @@ import {
 	size,
 	t,
 	tabs,
+	untilChanged,
 	whileBusy,
 } from "./core.js";
 import {artifactView, foreignSize} from "./artifact";
@@ -42,8 +43,9 @@ import {texts} from "../text/version";
  */
 
 const here = packageHere(true),
-	about = api(`${here.path}?include=viewer`).then(({data}) => data, () => null),
-	header = about.then(loaded => loaded && packageHeader(here, "versions", loaded));
+	about = untilChanged(() => api(`${here.path}?include=viewer`).then(({data}) => data, () => null)),
+	header = () => about().then(loaded => loaded && packageHeader(here, "versions", loaded));
+about(); // in parallel with the version
 const {full, path, below} = here;
 const reference = `${registry}/${full}`;
 const id = location.pathname.replace(/.*\//, "");
@@ -76,7 +78,7 @@ async function addTag() {
 	];
 	const send = (more = {}) =>
 		api(`${path}/tags/${encodeURIComponent(input.value)}`, {method: "PUT", body: {version_id: Number(id), ...more}});
-	showDialog(t.addTag, content, t.addTag, () => moveTag(send)).then(() => location.reload());
+	showDialog(t.addTag, content, t.addTag, () => moveTag(send));
 }
 
 /** @param {string} tag @param {string} digest of the version on this page */
@@ -86,7 +88,7 @@ function removeTag(tag, digest) {
 		throw error.status === 409 ? new ApiError(texts.tagMoved(tag), 409) : error;
 	});
 	const change = {method: "DELETE", path: `${path}/tags/${encodeURIComponent(tag)}?base_digest=${digest}`};
-	changeDialog(t.removeTag(tag), null, t.remove, change, {call}).then(() => location.reload());
+	changeDialog(t.removeTag(tag), null, t.remove, change, {call});
 }
 
 /** @param {Required<Api.PackageVersion>} version @param {boolean} changes */
@@ -463,7 +465,7 @@ async function auditorPage(state) {
 		marks = el("span", {class: "tags"}),
 		verdict = el("div", {id: "verdict"});
 	return [
-		await header,
+		await header(),
 		el("div", {class: "title version-title"}, el("h2", null, tagsOf(version)[0] ?? version.name.slice(7, 19)), marks),
 		tabs(texts.tabs.label, tab, offered.map(key => [key, withParameters({tab: key}), texts.tabs[key]])),
 		verdict,
@@ -501,12 +503,12 @@ page(full, async state => {
 	drawMarks(marks, version);
 	document.title = `${full}:${title} · Packhouse`;
 	return [
-		await header,
+		await header(),
 		titleBar(view, title, marks),
 		tabBar(view),
 		wanted !== "" && !`${view.platform ?? platformName(version.platform)}/`.startsWith(`${wanted}/`) && notice("warning", texts.noPlatform(wanted)),
 		found.data.block && notice("danger", texts.blocked, el("p", null, found.data.block)),
-		tag !== undefined && (await about)?.remote && (await (await import("./history.js"))
+		tag !== undefined && (await about())?.remote && (await (await import("./history.js"))
 			.waitingImages(path, tag, version.viewer.role === "admin" && state.read_only === null)),
 		verdict,
 		await content[tab](),

@@ -14,9 +14,11 @@ import {
 	nullIfNotFound,
 	page,
 	pager,
+	redraw,
 	showToast,
 	t,
 	table,
+	untilChanged,
 	whileBusy,
 } from "./core.js";
 import {tagHistory, waitingImages, waitingTags} from "./history";
@@ -32,8 +34,9 @@ const ROWS = 30;
 const RUNS = 5;
 const SEARCH_PAGES = 20;
 const where = packageHere(true),
-	about = api(`${where.path}?include=viewer,tagged`).then(({data}) => data, () => null),
-	header = about.then(loaded => loaded && packageHeader(where, "versions", loaded));
+	about = untilChanged(() => api(`${where.path}?include=viewer,tagged`).then(({data}) => data, () => null)),
+	header = () => about().then(loaded => loaded && packageHeader(where, "versions", loaded));
+about(); // in parallel with the versions
 const {owner, name, full, path, below} = where;
 const asked = new URLSearchParams(location.search);
 const VIEWS = ["tags", "all", "deleted"];
@@ -136,7 +139,7 @@ function nameOf(version, versions) {
 async function restore(version) {
 	await api(`${path}/versions/${version.id}/restore`, {method: "POST"}).catch(nullIfNotFound); // somebody else was faster
 	showToast(t.restored);
-	location.reload();
+	redraw();
 }
 
 let purges = false; // may the viewer delete for good, as owners may?
@@ -271,7 +274,7 @@ function versionTable(versions, deletes) {
 			type: "button",
 			class: "danger",
 			click: () =>
-				whileBusy(button, async () => (await deleting()).deletion(path, chosen(), matches, () => location.reload())).catch(error =>
+				whileBusy(button, async () => (await deleting()).deletion(path, chosen(), matches)).catch(error =>
 					showToast(error.message),
 				),
 		},
@@ -382,23 +385,23 @@ const deleting = () => import("./deletion.js");
 page(`${full} · ${t.versions}`, async state => {
 	if (asked.has("base") || asked.has("head")) {
 		const content = await (await import("./compare.js")).comparison(where).catch(nullIfNotFound);
-		return content === null ? notFoundPage() : [await header, ...content];
+		return content === null ? notFoundPage() : [await header(), ...content];
 	}
 	const found = await versions().catch(nullIfNotFound);
 	if (found === null) return notFoundPage();
 	const admin = found.role === "admin" && state.read_only === null,
 		data = found.data.filter(isListed);
-	const mayMove = (await about)?.viewer.actions.push.allowed === true && !data[0]?.immutable_tags?.includes(tag);
-	const tagged = (await about)?.tagged,
+	const mayMove = (await about())?.viewer.actions.push.allowed === true && !data[0]?.immutable_tags?.includes(tag);
+	const tagged = (await about())?.tagged,
 		// "Purge all" and the runs ignore the search, so they are not offered beside its results.
 		undoes = admin && view === "deleted" && sought === "" && data.length > 0;
 	purges = [state.user?.login, ...state.owned_organizations].includes(owner);
 	// the session names the first 100 organizations only
 	if (!purges && view === "deleted" && state.organizations.length >= 100)
-		purges = (await about)?.viewer.actions.purge.allowed === true;
+		purges = (await about())?.viewer.actions.purge.allowed === true;
 	return [
-		await header,
-		tag !== "" && (await about)?.remote && (await waitingImages(path, tag, admin)),
+		await header(),
+		tag !== "" && (await about())?.remote && (await waitingImages(path, tag, admin)),
 		tag === "" && !!tagged?.waiting?.length && waitingTags(tagged.waiting, below("versions")),
 		el(
 			"div",
@@ -436,7 +439,7 @@ page(`${full} · ${t.versions}`, async state => {
 		),
 		undoes && [await recentDeletions(state.user?.login ?? ""), el("p", {class: "quiet"}, texts.withParts)],
 		sought + tag !== "" && !data.some(one => [one.name, ...tagsOf(one)].includes(sought || tag)) &&
-			(await deletionNotice(path, sought || tag, (await about)?.viewer)),
+			(await deletionNotice(path, sought || tag, (await about())?.viewer)),
 		data.length === 0 ? emptyState(found.next !== null || !!asked.get("after")) :
 			versionTable(data, admin),
 		pages(found.next),

@@ -32,7 +32,6 @@ export const texts = {
 		leftover_access: n => `Leftover permissions to review: ${n}`,
 	},
 	omitted: (/** @type {string} */ n) => `Lines omitted: ${n}`,
-	notLoaded: "The state could not be loaded. Reload the page.",
 	state: "State",
 	success: "Last success",
 	backlog: "Backlog",

@@ -71,7 +71,6 @@ export const texts = {
 		leftover_access: n => `需要检查的遗留权限：${n}`,
 	},
 	omitted: (/** @type {string} */ n) => `已省略 ${n} 行`,
-	notLoaded: "无法加载状态，请刷新页面。",
 	state: "状态",
 	success: "最近成功",
 	backlog: "积压",

@@ -43,6 +43,7 @@ export const t = {
 		["?", "Show this list"],
 	],
 	offline: "Could not reach the registry.",
+	applyFilter: "The filter has changed. Press Enter to apply it, and then export the list.",
 	tryAgain: "Try again",
 	retryIn: (/** @type {number} */ minutes) => `Try again in ${plural(minutes, "minute", "minutes")}`,
 	saved: "Saved",

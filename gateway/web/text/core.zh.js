@@ -43,6 +43,7 @@ export const t = {
 		["?", "显示此列表"],
 	],
 	offline: "镜像仓库没有响应。",
+	applyFilter: "筛选条件已更改。请先按 Enter 键应用，再导出列表。",
 	tryAgain: "重试",
 	retryIn: (/** @type {number} */ minutes) => `请在 ${minutes} 分钟后重试`,
 	saved: "已保存",

@@ -2,14 +2,14 @@
 import assert from "node:assert/strict";
 import {once} from "node:events";
 import {createServer} from "node:http";
-import {given, go, open, reloadUntil, review, settled, tests, words} from "./client.mjs";
+import {given, go, open, redrawn, reloadUntil, review, settled, tests, words} from "./client.mjs";
 
 const {admin, login, org, stranger} = given;
 const SUBMIT = "dialog[open]:last-of-type [type=submit]";
 const invalid = answer => [404, 422].includes(answer.status());
 
 async function submitAndLoad(page) {
-	await Promise.all([page.waitForEvent("load"), page.click(SUBMIT)]);
+	await Promise.all([redrawn(page), page.click(SUBMIT)]);
 	await settled(page);
 }
 
@@ -79,7 +79,7 @@ await tests({
 				await page.waitForSelector(`table.access a:text-is('${admin}/own')`);
 
 				await go(page, "/admin/organizations");
-				await Promise.all([page.waitForEvent("load"), page.click("th >> text=Packages")]);
+				await Promise.all([redrawn(page), page.click("th >> text=Packages")]);
 				// An organization of an earlier test may have one package too.
 				for (const one of ["tbody tr", `tbody tr:has-text('${org}')`]) assert.match(await words(page, one), /\s\d+\sB\s+1\s/);
 
@@ -262,7 +262,7 @@ await tests({
 				await page.fill("#new-owner", org);
 				await page.click(SUBMIT);
 				await page.waitForSelector("dialog >> text=/Restored 1 of 2. web: .* Choose another name/");
-				await Promise.all([page.waitForEvent("load"), page.click("dialog >> text=Cancel")]);
+				await Promise.all([redrawn(page), page.click("dialog >> text=Cancel")]);
 
 				await choose("web", "Restore…");
 				await page.fill("#new-owner", org);

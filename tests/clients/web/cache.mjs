@@ -1,6 +1,6 @@
 // A site admin creates a cache, pulls through it, makes it a mirror and deletes it.
 import assert from "node:assert/strict";
-import {given, go, layoutFaults, open, submitDialog, tests, words} from "./client.mjs";
+import {given, go, layoutFaults, open, redrawn, submitDialog, tests, words} from "./client.mjs";
 
 const {login, upstream, secret} = given;
 const {host, origin} = new URL(given.url);
@@ -146,7 +146,7 @@ async function mirror(page) {
 	await page.click(`${question} >> text=Cancel`);
 	await page.waitForSelector("text=The mirror was not changed");
 	await page.click("dialog [type=submit]");
-	await Promise.all([page.waitForEvent("load"), page.click(`${question} [type=submit]`)]);
+	await Promise.all([redrawn(page), page.click(`${question} [type=submit]`)]);
 	await go(page, details);
 	assert.match(await words(page, ".config"), /Mirror of\s+docker.io/);
 	assert.doesNotMatch(await configuration("containerd"), /site admin/);

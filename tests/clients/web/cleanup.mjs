@@ -1,6 +1,6 @@
 // Running and undoing an organization's cleanup. Its rule "old builds" deletes two images in each of three packages.
 import assert from "node:assert/strict";
-import {given, go, layoutFaults, open, settled, tests, words} from "./client.mjs";
+import {given, go, layoutFaults, open, redrawn, settled, tests, words} from "./client.mjs";
 
 const {login, org} = given;
 
@@ -27,7 +27,7 @@ await tests({
 				await page.waitForSelector("dialog >> text=can delete these images again in 7 days");
 				await page.keyboard.press("Escape");
 
-				await Promise.all([page.waitForEvent("load"), page.click("text=Undo in all packages")]);
+				await Promise.all([redrawn(page), page.click("text=Undo in all packages")]);
 				await settled(page);
 				await page.click("text=Undo…");
 				await page.waitForSelector("dialog >> text=can delete these images again in 7 days");

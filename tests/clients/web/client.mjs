@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import {readFile} from "node:fs/promises";
 import {createRequire} from "node:module";
+import {watchChanges} from "./freshness.mjs";
 
 // An import statement would parse Playwright's bundles twice.
 const {chromium} = createRequire(import.meta.url)("playwright-core");
@@ -42,6 +43,9 @@ const BLANK = "/api/v3/session";
 // Windows that tests have finished with, by the registry's URL. A new window starts a renderer with empty caches.
 const idleWindows = new Map();
 
+// For each page in use, the function that compares it with a fresh load if the test has changed something.
+const freshnessChecks = new WeakMap();
+
 async function newWindow(options) {
 	const context = await browser.newContext({
 		baseURL: given.url,
@@ -80,7 +84,7 @@ async function startSession(page, login) {
 }
 
 /**
- * Calls `run` with a blank window, signed in as `login`. Fails on page errors and requests to other hosts.
+ * Calls `run` with a blank window, signed in as `login`. Fails on page errors, on requests to other hosts and on stale pages.
  * `refused`: accepts the error responses that the test expects. `others`: further origins that the test serves.
  * `fresh`: the window is not shared with other tests, so the test may add init scripts or change the emulation.
  * All other options go to Playwright's newContext(), and imply `fresh`.
@@ -94,6 +98,13 @@ export async function open(run, {login = null, refused = () => false, others = [
 		requests = [];
 	idleWindows.set(given.url, idle);
 	if (login !== null) await startSession(page, login);
+	const changes = watchChanges(page, settled);
+	let checking = false;
+	freshnessChecks.set(page, async back => {
+		checking = true;
+		await changes.check(back);
+		checking = false;
+	});
 	const listeners = Object.entries({
 		pageerror: error => wrong.push(error.stack),
 		console(message) {
@@ -101,10 +112,10 @@ export async function open(run, {login = null, refused = () => false, others = [
 				wrong.push(message.text());
 		},
 		response(answer) {
-			if (answer.status() >= 400 && !refused(answer)) wrong.push(`${answer.status()} ${answer.url()}`);
+			if (answer.status() >= 400 && !checking && !refused(answer)) wrong.push(`${answer.status()} ${answer.url()}`);
 		},
 		request(request) {
-			requests.push(request);
+			if (!checking) requests.push(request);
 			const {origin, protocol} = new URL(request.url());
 			if (!["data:", "blob:"].includes(protocol) && !origins.includes(origin))
 				wrong.push(`it asked ${request.url()}`);
@@ -112,6 +123,8 @@ export async function open(run, {login = null, refused = () => false, others = [
 	});
 	for (const [event, listener] of listeners) page.on(event, listener);
 	await run(page, requests, page.context());
+	await freshnessChecks.get(page)(true);
+	changes.stop();
 	assert.deepEqual(wrong, []);
 	for (const [event, listener] of listeners) page.off(event, listener);
 	await page.unrouteAll({behavior: "ignoreErrors"}); // the page may still be asking
@@ -132,18 +145,25 @@ export async function signIn(page, login) {
 export async function settled(page) {
 	await page.waitForLoadState("networkidle");
 	// Unlike waitForFunction(), a locator does not make Playwright inject its script into the page a second time.
-	await page.locator("main:not([aria-busy], :has([aria-busy]))").waitFor({state: "attached"});
+	// A redraw waits for open dialogs.
+	await page.locator("main:is(:not([aria-busy]), :has(~ dialog[open])):not(:has([aria-busy]))").waitFor({state: "attached"});
+}
+
+/** Call this before an action. It waits until another page has loaded, or this one has been drawn again. */
+export async function redrawn(page) {
+	await page.waitForRequest(request => request.method() === "GET" && request.url().endsWith("/api/v3/session"));
+	await settled(page);
 }
 
 export async function go(page, address) {
+	await freshnessChecks.get(page)?.(false);
 	await page.goto(address, {waitUntil: "commit"}); // pages may lead on to others at once
 	await settled(page);
 }
 
 /** Submits the topmost dialog, and waits for the page that follows. */
 export async function submitDialog(page) {
-	await Promise.all([page.waitForEvent("load"), page.click("dialog [type=submit] >> nth=-1")]);
-	await settled(page);
+	await Promise.all([redrawn(page), page.click("dialog [type=submit] >> nth=-1")]);
 }
 
 /** Asks the dialog for the effect of what was typed, and returns its text. */

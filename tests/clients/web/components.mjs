@@ -1,7 +1,7 @@
 // What pages share: the package header, form errors, the guard for unsaved edits, paging, quota bars, relative times and
 // the first-run checklist.
 import assert from "node:assert/strict";
-import {given, go, open, settled, tests, words} from "./client.mjs";
+import {given, go, open, redrawn, settled, tests, words} from "./client.mjs";
 
 const {login, org} = given;
 const PACKAGE = `/orgs/${org}/packages/container`;
@@ -149,7 +149,7 @@ await tests({
 				await go(page, "/");
 				assert.match(await words(page, "#checklist"), /Create an organization[^]*Done[^]*Invite a colleague[^]*Done/);
 				assert.equal(await page.getAttribute("#checklist a >> nth=-1", "href"), "/admin/issuers#ci");
-				await Promise.all([page.waitForEvent("load"), page.click("#checklist >> text=Dismiss")]);
+				await Promise.all([redrawn(page), page.click("#checklist >> text=Dismiss")]);
 				await go(page, "/");
 				assert.equal(await page.locator("#checklist").count(), 0);
 			},

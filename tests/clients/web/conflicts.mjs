@@ -1,7 +1,7 @@
 // Pages that stay open while the organization's owner changes the same data, or takes away the viewer's access.
 // The scenarios run in order, and test_web_conflicts.py prepares their data.
 import assert from "node:assert/strict";
-import {clippedPlaceholders, given, go, open, settled, tests, words} from "./client.mjs";
+import {clippedPlaceholders, given, go, open, redrawn, settled, tests, words} from "./client.mjs";
 
 const {login, org, path, digests, owner, token} = given;
 const SAVE = "main button:text-is('Save'):not([aria-busy])";
@@ -171,7 +171,7 @@ await tests({
 				}
 				await page.fill("#size", "2");
 				await asOwner(page, "PUT", `${given.shared}/quota`, {size: 5e9, warn_size: 1234567891, versions: 70});
-				await Promise.all([page.waitForEvent("load"), page.click(SUBMIT)]);
+				await Promise.all([redrawn(page), page.click(SUBMIT)]);
 				await settled(page);
 				const {size, warn_size, versions} = await asOwner(page, "GET", `${given.shared}/quota`);
 				assert.deepEqual([size, warn_size, versions], [2e9, 1234567891, 70]);
@@ -221,7 +221,7 @@ await tests({
 					["repositories", `repos/${shared}/web`, "Edit or rename", "#repo-description", {source_url: `https://git.example.org/${org}/web`}],
 				]) {
 					const save = async () => {
-						await Promise.all([page.waitForEvent("load"), page.click(SUBMIT)]);
+						await Promise.all([redrawn(page), page.click(SUBMIT)]);
 						await settled(page);
 					};
 					await go(page, `/orgs/${shared}/${list}/web`);

@@ -1,6 +1,6 @@
 // The dashboards and the sorted package lists, with the data of showcase.py.
 import assert from "node:assert/strict";
-import {given, go, layoutFaults, open, reloadUntil, settled, tests, words} from "./client.mjs";
+import {given, go, layoutFaults, open, redrawn, reloadUntil, settled, tests, words} from "./client.mjs";
 
 const {owner, member} = given;
 const names = page => page.locator("tbody td:first-child .name").allInnerTexts();
@@ -77,7 +77,7 @@ await tests({
 			async page => {
 				const answer = async (...clicks) => {
 					await go(page, "/");
-					for (const click of clicks) await Promise.all([page.waitForEvent("load"), click()]).then(() => settled(page));
+					for (const click of clicks) await Promise.all([redrawn(page), click()]).then(() => settled(page));
 					return words(page);
 				};
 				const on = selector => () => page.click(selector);

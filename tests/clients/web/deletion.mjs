@@ -1,12 +1,12 @@
 // Deleting and restoring multi-platform images. test_web_versions.py pushes a, b and c, which share one platform.
 import assert from "node:assert/strict";
-import {given, go, open, tests, words} from "./client.mjs";
+import {given, go, open, redrawn, tests, words} from "./client.mjs";
 
 const {login, path} = given;
 const VERSIONS = `/${path}/versions`;
 const read = (page, part) => page.evaluate(async url => (await fetch(url)).json(), `/api/v3/${path}/${part}`);
 const live = async page => (await read(page, "versions?per_page=100")).map(one => one.name);
-const follow = (page, selector) => Promise.all([page.waitForEvent("load"), page.click(selector)]);
+const follow = (page, selector) => Promise.all([redrawn(page), page.click(selector)]);
 const row = tag => `tbody tr:has(.chip:text-is('${tag}'))`;
 
 /** Changes the package with the page's session. */

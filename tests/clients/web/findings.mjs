@@ -1,14 +1,14 @@
 // Truncated results, severity marks and version orders. test_web_findings.py pushes the images.
 import assert from "node:assert/strict";
 import {readFile} from "node:fs/promises";
-import {given, go, layoutFaults, open, settled, tests, words} from "./client.mjs";
+import {given, go, layoutFaults, open, redrawn, settled, tests, words} from "./client.mjs";
 
 const {login, org, mixed} = given;
 const VERSIONS = `/orgs/${org}/packages/container/app/versions`;
 const signedIn = run => open(run, {login});
 
 async function follow(page, selector) {
-	await Promise.all([page.waitForEvent("load"), page.click(selector)]);
+	await Promise.all([redrawn(page), page.click(selector)]);
 	await settled(page);
 }
 

@@ -1,6 +1,6 @@
 // The health page and the home page of a registry in which one of two disks is unreachable.
 import assert from "node:assert/strict";
-import {given, go, open, settled, tests, words} from "./client.mjs";
+import {given, go, open, redrawn, settled, tests, words} from "./client.mjs";
 
 const STORAGE = "**/manage/v1/storage?*";
 const STATUS = "**/manage/v1/status";
@@ -95,7 +95,7 @@ await tests({
 					await page.click(`.problems button:text-is("${label}")`);
 					const [response] = await Promise.all([
 						page.waitForResponse(`**/problems/disabled_by_restore/${action}`),
-						page.waitForEvent("load"),
+						redrawn(page),
 						page.click(`dialog button:text-is("${label}")`),
 					]);
 					assert.equal(response.status(), 200);

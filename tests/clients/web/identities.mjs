@@ -1,6 +1,6 @@
 // Linking a provider's identity to an existing account, elevation after a provider's sign-in, and signing out everywhere.
 import assert from "node:assert/strict";
-import {given, go, open, PASSWORD, settled, tests, words} from "./client.mjs";
+import {given, go, open, PASSWORD, redrawn, settled, tests, words} from "./client.mjs";
 
 const {admin, member, provider, subject} = given;
 const providerButton = `text=Sign in with ${new URL(provider).host}`;
@@ -59,7 +59,7 @@ await tests({
 					assert.equal(await other.evaluate(async () => (await fetch("/api/v3/user")).status), 401);
 				}, options);
 				await choose(page, "Promote to site admin");
-				await Promise.all([page.waitForEvent("load"), page.click("dialog [type=submit]")]);
+				await Promise.all([redrawn(page), page.click("dialog [type=submit]")]);
 			},
 			{login: admin},
 		);

@@ -1,6 +1,6 @@
 // Search boxes, filters, and fields that receive Chinese text. Other programs search files, findings and the manual.
 import assert from "node:assert/strict";
-import {given, go, layoutFaults, open, settled, submitDialog, tests, words} from "./client.mjs";
+import {given, go, layoutFaults, open, redrawn, settled, submitDialog, tests, words} from "./client.mjs";
 
 const {admin, login, org} = given;
 const SETTINGS = `/organizations/${org}/settings`;
@@ -8,7 +8,7 @@ const chinese = {login, locale: "zh-CN", refused: answer => answer.status() === 
 
 async function search(page, name, text) {
 	await page.fill(`main [name=${name}]`, text);
-	await Promise.all([page.waitForEvent("load"), page.press(`main [name=${name}]`, "Enter")]);
+	await Promise.all([redrawn(page), page.press(`main [name=${name}]`, "Enter")]);
 	await settled(page);
 }
 

@@ -1,6 +1,6 @@
 // A new registry's first users. They click from page to page, and run the commands that the pages show.
 import assert from "node:assert/strict";
-import {given, go, layoutFaults, open, PASSWORD, review, settled, tests, words} from "./client.mjs";
+import {given, go, layoutFaults, open, PASSWORD, redrawn, review, settled, tests, words} from "./client.mjs";
 import {Terminal} from "./terminal.mjs";
 
 const {admin, language} = given;
@@ -8,7 +8,7 @@ const loopback = `http://localhost:${new URL(given.url).port}`;
 
 /** Clicks something that loads another page, or this one again. */
 async function follow(page, selector) {
-	await Promise.all([page.waitForEvent("load"), page.click(selector)]);
+	await Promise.all([redrawn(page), page.click(selector)]);
 	await settled(page);
 }
 

@@ -1,7 +1,7 @@
 // The pages of an organization, as seen by owners, members and non-members.
 import assert from "node:assert/strict";
 import {readFile} from "node:fs/promises";
-import {given, go, layoutFaults, open, settled, tests, words} from "./client.mjs";
+import {given, go, layoutFaults, open, redrawn, settled, tests, words} from "./client.mjs";
 
 const {login, house, stranger} = given;
 const PEOPLE = `/orgs/${house}/people`,
@@ -33,7 +33,7 @@ async function reviewAccess(page) {
 	await page.waitForSelector(`table.access :text('admin: owner of ${house}')`);
 	await page.fill("[name=user]", "");
 	await page.fill("[name=robot]", `${house}+ci`);
-	await Promise.all([page.waitForEvent("load"), page.click("button:text-is('Filter')")]);
+	await Promise.all([redrawn(page), page.click("button:text-is('Filter')")]);
 	const exported = async format => {
 		const [file] = await Promise.all([page.waitForEvent("download"), page.click(`text=Export ${format}`)]);
 		return readFile(await file.path(), "utf8");
@@ -290,7 +290,7 @@ await tests({
 				await page.click("dialog button[type=submit]");
 				assert.match(await words(page, "#warn-error"), /must not exceed/);
 				await page.fill("#warn", "1");
-				await Promise.all([page.waitForEvent("load"), page.click("dialog button[type=submit]")]);
+				await Promise.all([redrawn(page), page.click("dialog button[type=submit]")]);
 				await settled(page);
 				assert.match(await words(page), /of 1\.5\sGB/);
 				const call = async (method, path, body) => {
@@ -309,12 +309,12 @@ await tests({
 				assert.match(await words(page, "dialog"), /Restored; protected for 7 days/);
 				assert.deepEqual(await layoutFaults(page), []);
 				await page.click("dialog tr:has-text('edge') button");
-				await Promise.all([page.waitForEvent("load"), page.click("dialog:has-text('Release this hold?') [type=submit]")]);
+				await Promise.all([redrawn(page), page.click("dialog:has-text('Release this hold?') [type=submit]")]);
 				await call("DELETE", `${many}/holds/restored`); // other programs clean up this package
 				await go(page, "/settings/retention");
 				await page.click("text=Clusters that hold images");
 				assert.match(await words(page, "dialog tbody"), /edge\s+Renewed/);
-				await Promise.all([page.waitForEvent("load"), page.click("dialog button:text-is('Retire')")]);
+				await Promise.all([redrawn(page), page.click("dialog button:text-is('Retire')")]);
 				assert.deepEqual(await call("GET", "holds"), []);
 			},
 			{login},
@@ -362,7 +362,7 @@ await tests({
 				await page.keyboard.press("Escape");
 				await page.click("main >> text=Edit webhook");
 				await page.check("dialog label:has-text('deletions') input");
-				await Promise.all([page.waitForEvent("load"), page.click("dialog button[type=submit]")]);
+				await Promise.all([redrawn(page), page.click("dialog button[type=submit]")]);
 				await settled(page);
 				assert.match(await words(page), /New images, Deletions/);
 				await page.click("main >> text=Edit webhook");
@@ -370,8 +370,8 @@ await tests({
 				await page.selectOption("#format", "wecom");
 				await page.selectOption("#message-language", "zh");
 				assert.ok(await page.isHidden("#secret"));
-				await Promise.all([page.waitForEvent("load"), page.click("dialog button[type=submit]")]);
-				await Promise.all([page.waitForEvent("load"), page.click("text=Send ping")]);
+				await Promise.all([redrawn(page), page.click("dialog button[type=submit]")]);
+				await Promise.all([redrawn(page), page.click("text=Send ping")]);
 				await settled(page);
 				assert.match(await words(page), /\/\*{8}.*is a private address/s);
 				await page.click("text=Delete webhook");
@@ -390,7 +390,7 @@ await tests({
 				const change = async action => {
 					await page.check("tbody tr:has-text('Webhook: all packages') input");
 					await page.click(`main button:text-is('${action}')`);
-					await Promise.all([page.waitForEvent("load"), page.click("dialog button[type=submit]")]);
+					await Promise.all([redrawn(page), page.click("dialog button[type=submit]")]);
 					await settled(page);
 				};
 				await go(page, `${SETTINGS}/hooks`);
@@ -400,7 +400,7 @@ await tests({
 				await page.waitForURL(/hook=\d+$/);
 				await go(page, `${SETTINGS}/delegations?state=disabled`);
 				assert.match(await words(page), /No delegations found/);
-				await Promise.all([page.waitForEvent("load"), page.selectOption("select[name=state]", "active")]);
+				await Promise.all([redrawn(page), page.selectOption("select[name=state]", "active")]);
 				await settled(page);
 				await change("Take over");
 				await change("Revoke");
@@ -451,8 +451,8 @@ await tests({
 					lines.map(one => [one.action, one.package]),
 					[["package.purge", "wrong"]],
 				);
-				await Promise.all([page.waitForEvent("load"), page.selectOption("[aria-label=Category]", "org")]);
-				await Promise.all([page.waitForEvent("load"), page.selectOption("[aria-label=Pushes]", "manifest.push")]);
+				await Promise.all([redrawn(page), page.selectOption("[aria-label=Category]", "org")]);
+				await Promise.all([redrawn(page), page.selectOption("[aria-label=Pushes]", "manifest.push")]);
 				assert.equal(await page.inputValue("[name=phrase]"), "action:org -action:manifest.push");
 				assert.equal(await page.locator("tbody dd a").first().getAttribute("href"), `/${SETTINGS.split("/")[2]}`);
 				await go(page, `${SETTINGS}/audit-log?phrase=no:sense`);

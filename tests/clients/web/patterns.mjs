@@ -1,10 +1,10 @@
 // Exclusions, package patterns and protected signatures. test_web_versions.py pushes the images.
 import assert from "node:assert/strict";
-import {given, go, open, tests, words} from "./client.mjs";
+import {given, go, open, redrawn, tests, words} from "./client.mjs";
 
 const {login, path} = given;
 const read = (page, address) => page.evaluate(async url => (await fetch(url)).json(), `/api/v3/${address}`);
-const confirm = page => Promise.all([page.waitForEvent("load"), page.click("dialog button[type=submit]")]);
+const confirm = page => Promise.all([redrawn(page), page.click("dialog button[type=submit]")]);
 
 await tests({
 	async "signatures are revoked at once, or after a deferred deletion"() {

@@ -1,6 +1,6 @@
 // An owner creates and runs a pull rule, and takes over the push rule of a former owner.
 import assert from "node:assert/strict";
-import {given, go, layoutFaults, open, settled, submitDialog, tests, words} from "./client.mjs";
+import {given, go, layoutFaults, open, redrawn, settled, submitDialog, tests, words} from "./client.mjs";
 
 const {login, org, upstream} = given;
 const BROKEN = Array.from({length: 30}, (_, at) => `broken${10 + at}`); // with app, more than a page
@@ -29,7 +29,7 @@ await tests({
 				assert.match(await words(page, ".config"), /Every 1h\s+Deleted tags\s+Kept at the target\s+Conflicting tags\s+Kept and reported/);
 				await page.click("text=Next page");
 				await page.waitForSelector("tbody >> text=broken39");
-				await Promise.all([page.waitForEvent("load"), page.selectOption("[aria-label=Status]", "done")]);
+				await Promise.all([redrawn(page), page.selectOption("[aria-label=Status]", "done")]);
 				await settled(page);
 				assert.deepEqual(await page.locator("tbody .name").allInnerTexts(), ["app"]);
 				for (const [name, value] of [["api_prefix", "/docker"], ["url", upstream.replace("http:", "https:")]]) {

@@ -1,6 +1,6 @@
 // Registry-wide pages: help, search and administration.
 import assert from "node:assert/strict";
-import {given, go, open, PASSWORD, settled, tests, words} from "./client.mjs";
+import {given, go, open, PASSWORD, redrawn, settled, tests, words} from "./client.mjs";
 
 const {admin, login, org} = given;
 const host = new URL(given.url).host;
@@ -133,7 +133,7 @@ await tests({
 				await page.click("tr:has-text('storage-1') >> text=Return to service");
 				await page.waitForSelector("dialog >> text=No data needs to be copied");
 				const changed = page.waitForResponse(answer => /storage-1$/.test(answer.url()));
-				await Promise.all([page.waitForEvent("load"), page.click("dialog [type=submit]")]);
+				await Promise.all([redrawn(page), page.click("dialog [type=submit]")]);
 				assert.equal((await changed).status(), 200);
 				await settled(page);
 			},
@@ -157,7 +157,7 @@ await tests({
 					await other.click("form.card button");
 					await other.waitForSelector(".commands");
 				});
-				await Promise.all([page.waitForEvent("load"), page.click("dialog >> text=Close")]);
+				await Promise.all([redrawn(page), page.click("dialog >> text=Close")]);
 				await go(page, `/admin/users?q=${name}`);
 				await page.click("tbody summary");
 				await page.click("tbody >> text=Suspend");

@@ -1,7 +1,7 @@
 // Trust reports, the Security section, pull policies, signers and scanners. test_web_trust.py runs one stage at a time.
 import assert from "node:assert/strict";
 import {readFile} from "node:fs/promises";
-import {clippedPlaceholders, given, go, layoutFaults, open, reloadUntil, settled, submitDialog, tests, words} from "./client.mjs";
+import {clippedPlaceholders, given, go, layoutFaults, open, redrawn, reloadUntil, settled, submitDialog, tests, words} from "./client.mjs";
 
 const {login, org, ids} = given;
 const PACKAGE = `/orgs/${org}/packages/container`;
@@ -228,7 +228,7 @@ const asOwner = {
 			await go(page, `${SECURITY}?q=openssl`);
 			await page.fill("main [name=q]", "log4j-core");
 			await page.fill("[name=below]", "2.17.0");
-			await Promise.all([page.waitForEvent("load"), press(page, "Search")]);
+			await Promise.all([redrawn(page), press(page, "Search")]);
 			await settled(page);
 			assert.match(await words(page), /3 images have no complete scan[^]*app\s+1\.0[^]*log4j-core 2\.14\.1/);
 			await go(page, `/orgs/${org}/inventory?q=log4j`);

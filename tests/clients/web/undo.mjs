@@ -1,10 +1,10 @@
 // Undoing a cleanup, purging a selection, and the page of a deleted tag. test_web_versions.py has pruned pr-*.
 import assert from "node:assert/strict";
-import {given, go, layoutFaults, open, settled, tests, words} from "./client.mjs";
+import {given, go, layoutFaults, open, redrawn, settled, tests, words} from "./client.mjs";
 
 const {login, path, name, images} = given;
 const DELETED = `/${path}/versions?view=deleted`;
-const follow = (page, selector) => Promise.all([page.waitForEvent("load"), page.click(selector)]).then(() => settled(page));
+const follow = (page, selector) => Promise.all([redrawn(page), page.click(selector)]).then(() => settled(page));
 
 async function check(page) {
 	assert.deepEqual(await layoutFaults(page), []);
@@ -32,7 +32,7 @@ await tests({
 			async page => {
 				const search = async text => {
 					await page.fill(".find [name=q]", text);
-					await Promise.all([page.waitForEvent("load"), page.press(".find [name=q]", "Enter")]);
+					await Promise.all([redrawn(page), page.press(".find [name=q]", "Enter")]);
 					await settled(page);
 					assert.match(await words(page, ".tabs [aria-current]:has-text('Deleted')"), /Deleted/);
 					return page.locator("tbody tr").count();

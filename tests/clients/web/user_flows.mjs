@@ -1,6 +1,6 @@
 // Common user flows: finding a pull command, deleting after a preview, restoring, bulk deletion, tags and tokens.
 import assert from "node:assert/strict";
-import {given, go, open, settled, tests, words} from "./client.mjs";
+import {given, go, open, redrawn, settled, tests, words} from "./client.mjs";
 
 const {login, org} = given;
 const VERSIONS = `/orgs/${org}/packages/container/many/versions`;
@@ -138,7 +138,7 @@ await tests({
 				await page.waitForSelector(".effects");
 				assert.match(await words(page, ".effects"), /Will be deleted \(2\)/);
 				// It stands there for a second. After a standstill timers run in their order, but frames may come late.
-				const reloaded = page.waitForEvent("load"),
+				const reloaded = redrawn(page),
 					told = page.waitForFunction(() => /2 versions deleted/.test(document.body.innerText), null, {
 						polling: 10,
 					});
@@ -170,7 +170,7 @@ await tests({
 				// Another image now matches the pattern, so pr-2 is no longer among the newest two.
 				await call(page, "PUT", "tags/pr-4", {digest: (await call(page, "GET", "tags/next")).digest});
 				await call(page, "DELETE", "tags/next");
-				await Promise.all([page.waitForEvent("load"), page.click("dialog >> text=Delete these")]);
+				await Promise.all([redrawn(page), page.click("dialog >> text=Delete these")]);
 				const deleted = await call(page, "GET", "versions?state=deleted");
 				assert.deepEqual(
 					deleted.map(one => one.metadata.container.tags),
@@ -199,7 +199,7 @@ await tests({
 				assert.match(await words(page, "dialog"), /Will be deleted \(3\).*Delete 3 versions$/s);
 				await page.uncheck("dialog #force");
 				assert.match(await words(page, "dialog"), /Will be deleted \(1\).*Delete 1 version$/s);
-				await Promise.all([page.waitForEvent("load"), submit.click()]);
+				await Promise.all([redrawn(page), submit.click()]);
 				await settled(page);
 				const deletions = requests.filter(one => one.method() === "DELETE" && !one.url().includes("dry_run"));
 				assert.deepEqual(deletions.map(one => new URL(one.url()).search), [""]);
@@ -224,7 +224,7 @@ await tests({
 				await page.click("[aria-label='Remove tag pr-2']");
 				await page.waitForSelector("dialog >> text=protected tag (pr-2)");
 				assert.doesNotMatch(await words(page, "dialog:has-text('Delete anyway')"), /force=true|--force/);
-				await Promise.all([page.waitForEvent("load"), page.click("dialog button:text-is('Delete anyway')")]);
+				await Promise.all([redrawn(page), page.click("dialog button:text-is('Delete anyway')")]);
 				assert.deepEqual((await call(page, "GET", "tags")).map(one => one.name), ["pr-4"]);
 			},
 			{login, refused: answer => answer.status() === 403},

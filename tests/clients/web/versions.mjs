@@ -1,7 +1,7 @@
 // Version lists, the version page, comparisons, rollback and the retention form. test_web_versions.py pushes the images.
 import assert from "node:assert/strict";
 import {readFile} from "node:fs/promises";
-import {given, go, open, settled, tests, words} from "./client.mjs";
+import {given, go, open, redrawn, settled, tests, words} from "./client.mjs";
 
 const {login, path} = given;
 const VERSIONS = `/${path}/versions`;
@@ -17,7 +17,7 @@ const section = title => `section:has(> h2:text-is('${title}'))`;
 
 /** Clicks an element that loads a page. */
 async function follow(page, selector) {
-	await Promise.all([page.waitForEvent("load"), page.click(selector)]);
+	await Promise.all([redrawn(page), page.click(selector)]);
 	await settled(page);
 }
 
@@ -51,7 +51,7 @@ await tests({
 			assert.match(await words(page, section("Signatures")), /cosign tag.*cosign verify .*--key cosign.pub \S+@sha256:/s);
 			await follow(page, ".tabs a:text-is('Layers')");
 			assert.match(await words(page), /multi-2 · linux.amd64.*1 layer,/s);
-			await Promise.all([page.waitForEvent("load"), page.selectOption("[aria-label=Platform]", "linux/arm64")]);
+			await Promise.all([redrawn(page), page.selectOption("[aria-label=Platform]", "linux/arm64")]);
 			assert.match(await words(page, "main:has(.steps)"), /multi-2 · linux.arm64.*2 layers,/s);
 			await follow(page, "[aria-label=Version] a:text-is('Overview')");
 			await follow(page, "aside a:has(code)");
@@ -69,7 +69,7 @@ await tests({
 			assert.match(await words(page, ".compared"),
 				/^Vulnerabilities\s+Not compared\s+Layers\s+1 new, 0 removed\s+linux.arm64.*Configuration\s+1 changed\s+linux.arm64: channel/s);
 			assert.equal(await page.locator(".verdict").count(), 0);
-			await Promise.all([page.waitForEvent("load"), page.selectOption("[aria-label=Platform]", "linux/amd64")]);
+			await Promise.all([redrawn(page), page.selectOption("[aria-label=Platform]", "linux/amd64")]);
 			assert.doesNotMatch(await words(page, section("Layers")), /Added|Removed/);
 			assert.match(await words(page, ".compared"), /Files\s+Same layers/);
 			await follow(page, ".compared a:has-text('Vulnerabilities')");

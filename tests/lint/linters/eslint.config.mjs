@@ -4,7 +4,7 @@ import globals from "globals";
 
 // gateway/web/README.md explains which imports are inlined.
 const requested = {regex: "(?<!^\\./core)\\.js$", message: "Omit .js, or the page needs another request."};
-const shared = {regex: "/(core|components|forms|frame)$", message: "Import ./core.js, or the page gets a second copy."};
+const shared = {regex: "/(core|components|forms|frame|redraw)$", message: "Import ./core.js, or the page gets a second copy."};
 const restrict = (...patterns) => ({"no-restricted-imports": ["error", {patterns}]});
 
 export default [
@@ -13,5 +13,5 @@ export default [
 	{languageOptions: {globals: globals.browser}},
 	{files: ["tests/**"], languageOptions: {globals: globals.node}},
 	{files: ["gateway/web/**"], rules: restrict(requested, shared)},
-	{files: ["gateway/web/site/{core,components,forms,frame}.js"], rules: restrict({regex: "\\.js$"})},
+	{files: ["gateway/web/site/{core,components,forms,frame,redraw}.js"], rules: restrict({regex: "\\.js$"})},
 ];
