@@ -89,7 +89,8 @@ class Client(threading.Thread):
         for data in (config, layer):
             self.ensure(package, data)
         told = min(self.answered[package, data] for data in (config, layer))
-        manifest = manifest_of(config, [layer])
+        # A deleted version's layers are not served, so no other client may push and delete the same manifest.
+        manifest = manifest_of(config, [layer], annotations={"client": self.name})
         answer = self.registry.put_manifest(package, digest_of(manifest), manifest)
         if answer.status_code != 201:
             age = time.monotonic() - told
@@ -99,13 +100,11 @@ class Client(threading.Thread):
             return
         self.counts["manifests pushed"] += 1
         answer = self.registry.blob(package, digest_of(layer))
-        if answer.status_code == 200 and answer.content != layer:
-            self.wrong.append("other bytes")
-        if answer.status_code != 200 and time.monotonic() - told < PROTECTION:
-            self.wrong.append(f"GET blob: {answer.status_code} {answer.text[:200]}")
+        if (answer.status_code, answer.content) != (200, layer):
+            self.wrong.append(f"GET blob: {answer.status_code} {answer.content[:200]}")
         answer = self.registry.call("DELETE", f"/v2/{package}/manifests/{digest_of(manifest)}")
         self.counts["manifests deleted"] += answer.status_code == 202
-        if answer.status_code not in (202, 404):  # 404: another client deleted it
+        if answer.status_code != 202:
             self.wrong.append(f"DELETE manifest: {answer.status_code} {answer.text[:200]}")
 
 
