@@ -123,11 +123,12 @@ function details(entry) {
 
 /** @param {Api.AuditEntry} entry */
 function row(entry) {
+	const toggle = (/** @type {any} */ {target}) => target.children.length === 1 && target.append(details(entry));
 	return el(
 		"tr",
 		null,
 		el("td", {class: "time"}, ago(new Date(entry.created_at).toISOString(), "short")),
-		el("td", {class: "wide"}, el("details", null, el("summary", null, sentence(entry)), details(entry))),
+		el("td", {class: "wide"}, el("details", {toggle}, el("summary", null, sentence(entry)))),
 	);
 }
 
