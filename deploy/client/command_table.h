@@ -83,7 +83,7 @@ COMMAND("whoami", "shows which registry and which user the commands use", comman
 
 COMMAND("search TEXT…",
 	"finds images, packages and accounts by part of a name, a tag, a commit, a digest or "
-	"an image reference",
+	"any line with an image reference or a commit",
 	command_search,
 	"$ search 4f2a91c\n"
 	"$ search web 2.5.4 --jq '.images[].reference'")

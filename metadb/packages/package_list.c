@@ -142,18 +142,19 @@ int await_image_search(struct metadb *db, struct arena *a, const struct package_
 	return await_db_objects(
 		db, a,
 		DB_READ("SELECT m.id, a.login || '/' || p.name AS package, "
-			"coalesce(f.tag, (SELECT t.name FROM (SELECT name FROM tag "
-			"WHERE manifest_id = m.id AND NOT aside LIMIT 100) t "
-			"ORDER BY length(t.name) DESC, t.name LIMIT 1)) AS tag, "
+			"coalesce(f.tag, n.name) AS tag, m.deleted_at IS NOT NULL AS _deleted, "
+			"f.field = 'tag' OR (f.field = 'commit' AND n.fixed) AS _by_tag, "
 			"digest_text(m.algorithm, m.digest) AS digest, f.field AS matched, "
 			"m.created_at, a.login AS _login, a.kind AS _kind, p.name AS _name "
 			"FROM ROWS FROM (jsonb_to_recordset(search_images(" IMAGE_QUERY_SQL
-			", $5, $6, $7)) AS (id bigint, field text, tag text)) "
+			", $5, $6, $7) || search_deleted_images(" IMAGE_QUERY_SQL
+			", $6, $7)) AS (id bigint, field text, tag text)) "
 			"WITH ORDINALITY f "
 			"CROSS JOIN LATERAL (SELECT * FROM manifest WHERE id = f.id LIMIT 1) m "
 			"CROSS JOIN LATERAL (SELECT * FROM package WHERE id = m.package_id "
 			"LIMIT 1) p CROSS JOIN LATERAL (SELECT * FROM account "
-			"WHERE id = p.namespace_id LIMIT 1) a ORDER BY f.ordinality",
+			"WHERE id = p.namespace_id LIMIT 1) a "
+			"LEFT JOIN naming_tag(m.id) n ON true ORDER BY f.ordinality",
 			who->person, db_id(who->token), db_id(q->namespace_id),
 			(int32_t)q->visibilities, q->text, version, (int32_t)most),
 		rows);

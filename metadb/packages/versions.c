@@ -136,6 +136,19 @@ int await_versions_with_ids(struct metadb *db, struct arena *a, const int64_t *i
 			       out, NULL);
 }
 
+int await_versions_matching(struct metadb *db, struct arena *a, int64_t package_id,
+			    const char *term, bool labels, int64_t most, json_t **out)
+{
+	return await_list_rows(
+		db, a,
+		DB_READ("SELECT " VERSION_COLUMNS "FROM (SELECT ARRAY(SELECT i.id "
+			"FROM lower($3 COLLATE \"C\") term, package_images_matching($1, "
+			"left(regexp_replace(term, '^sha(256|512):', ''), 7), term) i "
+			"WHERE $4 OR i.field <> 'commit' LIMIT $5) AS ids)" VERSIONS_OF("$2"),
+			package_id, VERSION_TEXTS_MAX, term, labels, most),
+		out, NULL);
+}
+
 int await_version_facts(struct metadb *db, struct arena *a, const int64_t *id, size_t ids,
 			json_t **out)
 {

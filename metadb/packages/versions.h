@@ -66,6 +66,11 @@ int await_version_resolve(struct metadb *db, struct arena *a, int64_t package_id
 /* Those with these ids, in this order, which the caller knows to be the package's. */
 int await_versions_with_ids(struct metadb *db, struct arena *a, const int64_t *id, size_t ids,
 			    json_t **out) MUST_CHECK;
+/* The newest versions with a digest or, if `labels` allows it, a commit. Either may be short.
+ */
+int await_versions_matching(struct metadb *db, struct arena *a, int64_t package_id,
+			    const char *term, bool labels, int64_t most,
+			    json_t **out) MUST_CHECK;
 /* The same with only `_id` and the columns that a tag shows of its version. */
 int await_version_facts(struct metadb *db, struct arena *a, const int64_t *id, size_t ids,
 			json_t **out) MUST_CHECK;

@@ -122,7 +122,7 @@ int await_deletion_runs(struct metadb *db, struct arena *a, int64_t package_id, 
 		DB_READ("SELECT r.id, r.deleted_at, r.deleted_by IS NULL AS automatic, "
 			"p.id AS \"deleted_by.id\", p.login AS \"deleted_by.login\", "
 			"to_json(r.rules) AS rules, r.versions, to_json(r.tags) AS tags, "
-			"r.complete FROM package_deletion_runs($1, $2, $3) r "
+			"r.images, r.complete FROM package_deletion_runs($1, $2, $3) r "
 			"LEFT JOIN LATERAL (SELECT l.id, l.login FROM account l "
 			"WHERE l.id = r.deleted_by AND l.deleted_at IS NULL LIMIT 1) p ON true "
 			"ORDER BY r.deleted_at DESC",
@@ -139,6 +139,16 @@ int await_deletion_run_join(struct metadb *db, const struct int64_list *ids, con
 			 "SELECT id FROM manifest WHERE id = ANY ($1) AND deletion_run = $2 "
 			 "FOR NO KEY UPDATE SKIP LOCKED))",
 			 db_int8s(ids->id, ids->count), from, to));
+}
+
+int await_version_digest(struct metadb *db, struct arena *a, int64_t package_id, int64_t id,
+			 json_t **row)
+{
+	return await_db_object(db, a,
+			       DB_READ("SELECT digest_text(algorithm, digest) AS digest "
+				       "FROM manifest WHERE id = $2 AND package_id + 0 = $1",
+				       package_id, id),
+			       row);
 }
 
 int await_reference_deletion(struct metadb *db, struct arena *a, int64_t package_id,

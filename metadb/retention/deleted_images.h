@@ -60,6 +60,10 @@ int await_deletion_runs(struct metadb *db, struct arena *a, int64_t package_id,
 int await_deletion_run_join(struct metadb *db, const struct int64_list *ids, const char *from,
 			    const char *to) MUST_CHECK;
 
+/* A row with the `digest` of a version, which may be deleted. ERR_NOT_FOUND. */
+int await_version_digest(struct metadb *db, struct arena *a, int64_t package_id, int64_t id,
+			 json_t **row) MUST_CHECK;
+
 /* The latest deletion of a tag or digest, as a row for api_object(). ERR_NOT_FOUND. */
 int await_reference_deletion(struct metadb *db, struct arena *a, int64_t package_id,
 			     const char *reference, int64_t restore_window_ms,

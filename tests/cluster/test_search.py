@@ -69,13 +69,29 @@ BY_COMMIT = ["web:2.5.4 commit", "userservice:20240101-4f2a91c tag"]
     ('  - image: "localhost:5000/{owner}/web:RC" # pinned', ["web:RC tag"]),
     ('"image": "{owner}/web:RC",', ["web:RC tag"]),
     ("'{owner}/web:RC'", ["web:RC tag"]),
+    ("skopeo copy docker://localhost:5000/{owner}/web:RC oci-archive:web.tar", ["web:RC tag"]),
+    ("docker run --rm -p 80:80 -v data:/data --platform linux/amd64 {owner}/web:RC bin/sh", ["web:RC tag"]),
+    ("crane copy example.org/other/web:1 {host}/{owner}/web:RC", ["web:RC tag"]),
+    ("helm pull oci://{host}/{owner}/web --version RC", ["web:RC tag"]),
+    ("{host}/{owner}/web   RC   0123456789ab   2 days ago", ["web:RC tag"]),
+    ('2026/03/01 10:00:00 Failed to pull image "hub.example.org/{owner}/web:RC": ' + "error " * 60, ["web:RC tag"]),
+    ("IMAGE={owner}/web:RC", ["web:RC tag"]),
+    (f"commit {COMMIT}", BY_COMMIT),
+    (f"commit {COMMIT} (HEAD -> main, origin/main)", BY_COMMIT),
+    (f"{COMMIT[:8]} Bump example.org/other/library", BY_COMMIT),
+    (f"HEAD is now at {COMMIT[:8]}", BY_COMMIT),
+    (f"GIT_SHA={COMMIT}", BY_COMMIT),
+    (f"service {COMMIT}", BY_COMMIT[1:]),
+    (f"{{owner}}/web-admin {COMMIT}", []),
+    ("1: digest: {digest} size: 528", ["web:2.5.4 digest"]),
     ("{owner}/web:other@{digest}", ["web:2.5.4 digest"]),
     ("{digest:.19}", ["web:2.5.4 digest"]),
     ("{hex}", ["web:2.5.4 digest"]),
     ("{digest:.19}0123456789", []),
 ])
-def test_images_are_found(owner, text, expected):
-    assert images(owner, text.format(owner=owner.login, digest=owner.digest, hex=owner.digest[7:19])) == expected
+def test_images_are_found(cluster, owner, text, expected):
+    assert images(owner, text.format(owner=owner.login, digest=owner.digest, hex=owner.digest[7:19],
+                                     host=cluster.url().partition("://")[2])) == expected
 
 
 def test_every_commit_in_a_tag_is_found_also_after_an_upgrade(cluster):

@@ -11,7 +11,7 @@ int LLVMFuzzerTestOneInput(const unsigned char *data, size_t size)
 {
 	struct arena *a = arena_new();
 	const char *text = arena_memdup(a, data, size);
-	struct search_text parts = search_text_parse(a, text);
+	struct search_text parts = search_text_parse(a, text, "example.org");
 
 	assert(strstr(text, parts.words) != NULL && strstr(text, parts.version) != NULL);
 	assert(strncmp(parts.words, parts.name, strlen(parts.name)) == 0);

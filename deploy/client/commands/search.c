@@ -60,6 +60,10 @@ void command_search(void)
 			      {"DIGEST", "digest", as_short_digest},
 			      COLUMN("PUSHED", "created_at")),
 		      &rows);
+	print_section(member(found, "deleted_images"),
+		      COLUMNS(COLUMN("DELETED IMAGE", "reference"), COLUMN("FORMER TAG", "tag"),
+			      COLUMN("PUSHED", "created_at")),
+		      &rows);
 	print_section(packages,
 		      COLUMNS({"PACKAGE", "", as_package_name},
 			      COLUMN("VISIBILITY", "visibility"),

@@ -11,6 +11,7 @@
 #include "gateway/api/object.h"
 #include "gateway/api/packages/package.h"
 #include "gateway/api/packages/settings.h"
+#include "gateway/api/query.h"
 #include "gateway/auth/auth.h"
 #include "gateway/auth/missing_manifest.h"
 #include "gateway/request/handlers.h"
@@ -197,11 +198,22 @@ int api_reference_deletion(struct request *rq)
 	const char *text = request_query(rq, "reference");
 	struct reference ref;
 	json_t *row = NULL;
-	int rc;
+	int64_t id = 0;
+	int rc = 0,
+	    status = api_query_number(rq, "PackageVersion", "version_id", INT64_MAX, &id);
 
-	if (text == NULL || reference_parse(rq->arena, text, strlen(text), &ref) < 0)
+	if (status != 0)
+		return status;
+	if (id != 0 && text == NULL) {
+		rc = await_version_digest(rq->worker->metadb, rq->arena, rq->package_id, id,
+					  &row);
+		text = rc == 0 ? row_text(row, "digest") : NULL;
+	} else if (id != 0 || text == NULL ||
+		   reference_parse(rq->arena, text, strlen(text), &ref) < 0) {
 		return api_json_invalid(rq, "PackageVersion", "reference", "invalid");
-	rc = await_visible_deletion(rq, text, &row);
+	}
+	if (rc == 0)
+		rc = await_visible_deletion(rq, text, &row);
 	if (rc < 0 && rc != ERR_NOT_FOUND)
 		return reply_failure(rq, rc, "looking up a deletion");
 	return api_json_reply(rq, 200, json_pack("{s:O?}", "deletion", rc == 0 ? row : NULL));

@@ -323,7 +323,24 @@ static int await_former_name(struct request *rq, struct search_text *text,
 	return 0;
 }
 
-/* Adds `images` and `more_images` to the result. */
+static json_t *found_image(struct request *rq, const json_t *row)
+{
+	struct account owner = {.kind = (enum account_kind)row_int(row, "_kind"),
+				.login = row_text(row, "_login")};
+	bool by_tag = json_is_true(json_object_get(row, "_by_tag"));
+	json_t *image = api_object(rq, row);
+
+	json_object_set_new(image, "reference",
+			    json_sprintf("%s/%s%c%s", request_host(rq),
+					 row_text(row, "package"), by_tag ? ':' : '@',
+					 row_text(row, by_tag ? "tag" : "digest")));
+	json_object_set_new(image, "html_url",
+			    json_string(api_package_html_url(rq, &owner, row_text(row, "_name"),
+							     row_int(row, "id"))));
+	return image;
+}
+
+/* Adds `images`, `deleted_images` and `more_images` to the result. */
 static int await_images(struct request *rq, struct package_query q,
 			const struct search_text *text, size_t most, json_t *result)
 {
@@ -334,26 +351,24 @@ static int await_images(struct request *rq, struct package_query q,
 	q.text = *text->name != '\0' ? text->name : NULL;
 	rc = await_image_search(rq->worker->metadb, rq->arena, &who, &q, text->version,
 				(int64_t)most + 1, &rows);
+	/* In "deployed 4f2a91c", the words before the commit are not a name. */
+	if (rc == 0 && json_array_size(rows) == 0 && q.text != NULL && q.namespace_id == 0 &&
+	    strchr(text->words, ' ') != NULL && strchr(q.text, '/') == NULL &&
+	    (search_text_is_commit(text->version) || strchr(text->version, ':') != NULL)) {
+		q.text = NULL;
+		rc = await_image_search(rq->worker->metadb, rq->arena, &who, &q, text->version,
+					(int64_t)most + 1, &rows);
+	}
 	if (rc < 0)
 		return reply_failure(rq, rc, "searching images");
 	json_object_set_new(result, "more_images", json_boolean(json_array_size(rows) > most));
 	for (size_t i = 0; i < json_array_size(rows) && i < most; i++) {
 		const json_t *row = json_array_get(rows, i);
-		struct account owner = {.kind = (enum account_kind)row_int(row, "_kind"),
-					.login = row_text(row, "_login")};
-		bool by_tag = json_is_string(json_object_get(row, "tag")) &&
-			      strcmp(row_text(row, "matched"), "digest") != 0;
-		json_t *image = api_object(rq, row);
+		bool deleted = json_is_true(json_object_get(row, "_deleted"));
 
-		json_object_set_new(image, "reference",
-				    json_sprintf("%s/%s%c%s", request_host(rq),
-						 row_text(row, "package"), by_tag ? ':' : '@',
-						 row_text(row, by_tag ? "tag" : "digest")));
-		json_object_set_new(
-			image, "html_url",
-			json_string(api_package_html_url(rq, &owner, row_text(row, "_name"),
-							 row_int(row, "id"))));
-		json_array_append_new(json_object_get(result, "images"), image);
+		json_array_append_new(
+			json_object_get(result, deleted ? "deleted_images" : "images"),
+			found_image(rq, row));
 	}
 	return 0;
 }
@@ -362,7 +377,7 @@ static int await_images(struct request *rq, struct package_query q,
 int api_search(struct request *rq)
 {
 	const char *typed = request_query(rq, "q"), *owner = NULL;
-	struct search_text text = search_text_parse(rq->arena, typed ?: "");
+	struct search_text text = search_text_parse(rq->arena, typed ?: "", request_host(rq));
 	struct package_query q = {};
 	struct cursor next = {0, ""};
 	struct api_after after;
@@ -385,9 +400,9 @@ int api_search(struct request *rq)
 	if (status != 0)
 		return status;
 	q.text = owner != NULL && *text.words == '\0' ? NULL : text.words;
-	result = json_pack("{s:[], s:[], s:[], s:b, s:{s:s?, s:s, s:s}}", "packages",
-			   "accounts", "images", "more_images", false, "query", "owner", owner,
-			   "name", text.name, "version", text.version);
+	result = json_pack("{s:[], s:[], s:[], s:[], s:b, s:{s:s?, s:s, s:s}}", "packages",
+			   "accounts", "images", "deleted_images", "more_images", false,
+			   "query", "owner", owner, "name", text.name, "version", text.version);
 	if (result == NULL) /* not UTF-8 */
 		return invalid(rq, "q");
 	if (rq->caller->account_id != 0 && after.cursor.id == 0)

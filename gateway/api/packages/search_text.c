@@ -1,66 +1,161 @@
-/* Splits the text of a search into a name and a version. */
+/*
+ * Splits the text of a search into a name and a version. A pasted line has no fixed syntax, so
+ * each of its words is ranked by how much it looks like an image reference or a commit.
+ */
 #include "gateway/api/packages/search_text.h"
 
+#include <ctype.h>
 #include <string.h>
 #include <strings.h>
 
-#define SPACES " \t\r\n"
-#define QUOTES "\"'`"
+#include "proto/base/prefix.h"
 
-/* Removes white space and quotes at both ends. */
-static const char *trimmed(struct arena *a, const char *text, size_t len)
+#define SEPARATORS " \t\r\n\"'`=,;()[]{}<>|^\\"
+#define HEX	   "0123456789abcdefABCDEF"
+
+enum rank {
+	RANK_NONE,
+	RANK_KEYED,  /* web, after FROM or image: */
+	RANK_TAGGED, /* web:1 */
+	RANK_PATH,   /* acme/web */
+	RANK_HOSTED, /* example.org/acme/web */
+	RANK_COMMIT,
+	RANK_DIGEST,
+	RANK_REFERENCE, /* acme/web:1 */
+	RANK_HOSTED_REFERENCE,
+	RANK_LOCAL, /* anything with this registry's host */
+	RANK_LOCAL_REFERENCE,
+};
+
+static bool is_digest(const char *text)
 {
-	for (; len > 0 && strchr(SPACES QUOTES, *text) != NULL; len--)
-		text++;
-	while (len > 0 && strchr(SPACES QUOTES ",", text[len - 1]) != NULL)
-		len--;
-	return arena_printf(a, "%.*s", (int)len, text);
+	return strncasecmp(text, "sha256:", 7) == 0 || strncasecmp(text, "sha512:", 7) == 0;
 }
 
-/* The reference in a pull command, a FROM line, or a line of YAML or JSON; any other text as it
- * is. */
-static const char *without_command(struct arena *a, const char *text)
+bool search_text_is_commit(const char *text)
 {
-	const char *last = strrchr(text, ' '), *key = text + strspn(text, "- ");
-	const char *value = key + strcspn(key, " ");
+	size_t len = strspn(text, HEX);
 
-	if (strstr(text, " pull ") != NULL && strchr(last, '/') != NULL)
-		return trimmed(a, last, strlen(last));
-	if (value > key && value[-1] == ':' && strpbrk(value, "/:@" QUOTES) != NULL) {
-		value += strspn(value, " ");
-		return trimmed(a, value, strcspn(value, " "));
+	return len >= 7 && len <= 64 && text[len] == '\0';
+}
+
+/* Returns the next word without its final punctuation, or "" at the end. */
+static const char *next_word(struct arena *a, const char **text)
+{
+	for (;;) {
+		const char *word = *text + strspn(*text, SEPARATORS);
+		size_t len = strcspn(word, SEPARATORS);
+
+		*text = word + len;
+		while (len > 0 && strchr(".:", word[len - 1]) != NULL)
+			len--;
+		if (len > 0 || **text == '\0')
+			return arena_memdup(a, word, len);
 	}
-	if (strncmp(text, "FROM ", 5) != 0)
-		return text;
-	do {
-		text += strcspn(text, " ");
-		text += strspn(text, " ");
-	} while (*text == '-');
-	return trimmed(a, text, strcspn(text, " "));
 }
 
-struct search_text search_text_parse(struct arena *a, const char *text)
+/* Removes the scheme of a URL. Of a commit's URL, only the commit remains. */
+static const char *without_scheme(struct arena *a, const char *word)
+{
+	const char *at = strstr(word, "://");
+
+	if (at == NULL)
+		return word;
+	word = at + 3;
+	at = strstr(word, "/commit/") ?: strstr(word, "/commits/");
+	if (at == NULL)
+		return word;
+	at = strchr(at + 1, '/') + 1;
+	return arena_memdup(a, at, strcspn(at, "/?#"));
+}
+
+static struct search_text split_reference(struct arena *a, const char *text)
 {
 	const char *at, *name;
 
-	text = without_command(a, trimmed(a, text, strlen(text)));
-	if ((at = strrchr(text, ' ')) != NULL)
-		return (struct search_text){text, trimmed(a, text, (size_t)(at - text)),
-					    at + 1};
-	if ((at = strstr(text, "://")) != NULL) {
-		text = at + 3;
-		at = strstr(text, "/commit/") ?: strstr(text, "/commits/");
-		if (at != NULL) {
-			at = strchr(at + 1, '/') + 1;
-			text = trimmed(a, at, strcspn(at, "/?#"));
-		}
-	}
-	if (strpbrk(text, "/:@") == NULL || strncasecmp(text, "sha256:", 7) == 0 ||
-	    strncasecmp(text, "sha512:", 7) == 0)
+	if (strpbrk(text, "/:@") == NULL || is_digest(text))
 		return (struct search_text){text, "", text};
 	at = strrchr(text, '/') ?: text; /* an earlier colon belongs to a port */
 	at += strcspn(at, ":@");
-	name = trimmed(a, text, (size_t)(at - text));
+	name = arena_memdup(a, text, (size_t)(at - text));
 	at = strchr(at, '@') ?: at; /* a digest overrides a tag */
 	return (struct search_text){name, name, at + (*at != '\0')};
+}
+
+static enum rank rank_of(const char *word, const char *host, bool keyed)
+{
+	const char *slash = strrchr(word, '/');
+	bool versioned = strpbrk(slash ?: word, ":@") != NULL;
+	size_t first = strcspn(word, "/");
+
+	if (is_digest(word))
+		return RANK_DIGEST;
+	if (search_text_is_commit(word))
+		return RANK_COMMIT;
+	/* Options, files, volumes, platforms, ports and dates. */
+	if (!isalnum((unsigned char)*word) || strstr(word, ":/") != NULL ||
+	    has_prefix(word, "linux/") || word[strspn(word, "0123456789/:.+-TZ")] == '\0')
+		return RANK_NONE;
+	if (slash == NULL)
+		return versioned ? RANK_TAGGED : keyed ? RANK_KEYED : RANK_NONE;
+	if (first == strlen(host) && strncasecmp(word, host, first) == 0)
+		return versioned ? RANK_LOCAL_REFERENCE : RANK_LOCAL;
+	if (strcspn(word, ".:") < first)
+		return versioned ? RANK_HOSTED_REFERENCE : RANK_HOSTED;
+	return versioned ? RANK_REFERENCE : RANK_PATH;
+}
+
+/* Typed words: the last may be a version, and the others a name. */
+static struct search_text split_words(struct arena *a, const char *text)
+{
+	const char *last = strrchr(text, ' ');
+	size_t len = (size_t)(last - text);
+
+	while (len > 0 && text[len - 1] == ' ')
+		len--;
+	return (struct search_text){text, arena_memdup(a, text, len), last + 1};
+}
+
+struct search_text search_text_parse(struct arena *a, const char *text, const char *host)
+{
+	bool keyed =
+		strstr(text, "FROM ") || strstr(text, "image:") || strstr(text, "image\":");
+	const char *rest = text, *best = "", *after_best = "", *word, *option;
+	size_t count = 0, best_at = 0, len;
+	enum rank best_rank = RANK_NONE;
+	struct search_text found;
+
+	for (; *(word = next_word(a, &rest)) != '\0'; count++) {
+		const char *bare = without_scheme(a, word);
+		enum rank rank = rank_of(bare, host,
+					 keyed && count > 0 && *word != '-' &&
+						 strcmp(word, "image") != 0);
+
+		if (count == 0 || rank > best_rank) {
+			best = bare;
+			best_rank = rank;
+			best_at = count;
+			after_best = rest;
+		}
+	}
+	text += strspn(text, " \t\r\n");
+	for (len = strlen(text); len > 0 && isspace((unsigned char)text[len - 1]);)
+		len--;
+	text = arena_memdup(a, text, len);
+	if (best_rank == RANK_COMMIT || best_rank == RANK_DIGEST) {
+		if (count > 1 && best_at + 1 == count && !has_prefix(text, "commit ") &&
+		    strchr(text, ' ') != NULL && strcmp(strrchr(text, ' ') + 1, best) == 0)
+			return split_words(a, text);
+		return (struct search_text){count > 1 ? text : best, "", best};
+	}
+	if (best_at == 0 && best_rank <= RANK_PATH && strchr(text, ' ') != NULL)
+		return split_words(a, text);
+	found = split_reference(a, best_rank == RANK_NONE && count != 1 ? text : best);
+	/* As in a command of Helm, and in a row of `docker images`. */
+	option = strstr(after_best, " --version");
+	if (*found.version == '\0' && (option != NULL || best_at == 0)) {
+		rest = option != NULL ? option + strlen(" --version") : after_best;
+		found.version = next_word(a, &rest);
+	}
+	return found;
 }

@@ -12,7 +12,10 @@ struct search_text {
 };
 
 /*
- * Accepts words, of which the last may be a version; a digest; the URL of a commit; and an
- * image reference, alone, quoted, or in a pull command, a FROM line or a line of YAML or JSON.
+ * Accepts words, of which the last may be a version, or any line that contains an image
+ * reference, a digest, a commit or its URL. Of several references, it prefers one on `host`.
  */
-struct search_text search_text_parse(struct arena *a, const char *text);
+struct search_text search_text_parse(struct arena *a, const char *text, const char *host);
+
+/* Whether the text is a commit, which may be abbreviated. */
+bool search_text_is_commit(const char *text);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "gateway/api/packages/package.h"
+#include "gateway/api/packages/search_text.h"
 #include "gateway/api/packages/tag_list.h"
 #include "gateway/api/packages/version.h"
 #include "gateway/api/packages/viewer.h"
@@ -343,7 +344,10 @@ static int await_deleted_without_parts(struct request *rq, const json_t *package
 	return rc < 0 ? reply_failure(rq, rc, "listing versions") : await_page_job(job);
 }
 
-/* q=: the versions of one page of matching tags, in the order of the tags' names. */
+/*
+ * q=: the versions of one page of matching tags, in the order of the tags' names. If no tag
+ * matches, those with that commit or digest. Labels are content, which auditors cannot read.
+ */
 static int await_search(struct request *rq, const char *part, const json_t *package)
 {
 	struct tag_query q = {
@@ -359,7 +363,12 @@ static int await_search(struct request *rq, const char *part, const json_t *pack
 		return status;
 	at = (struct tag_position){after.cursor.word, after.cursor.id};
 	rc = await_tag_query(rq->worker->metadb, rq->arena, &q, after.size, &tags, &at);
-	if (rc == 0)
+	if (rc == 0 && json_array_size(tags) == 0 && *after.cursor.word == '\0' &&
+	    (search_text_is_commit(part) || strchr(part, ':') != NULL))
+		rc = await_versions_matching(
+			rq->worker->metadb, rq->arena, rq->package_id, part,
+			auth_may(rq, ACTION_PULL) || !auth_audits(rq), after.size, &found);
+	else if (rc == 0)
 		rc = await_versions_with_ids(rq->worker->metadb, rq->arena, ids,
 					     api_tag_version_ids(tags, ids), &found);
 	if (rc < 0)

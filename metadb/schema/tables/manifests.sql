@@ -180,6 +180,9 @@ CREATE INDEX tag_search ON tag ((coalesce(substring(lower(name) FROM '(?=[0-9]*[
 CREATE INDEX manifest_revision
 	ON manifest (lower(left(labels ->> 'org.opencontainers.image.revision', 7) COLLATE "C"), package_id, id)
 	WHERE labels ? 'org.opencontainers.image.revision' AND deleted_at IS NULL;
+CREATE INDEX manifest_deleted_revision
+	ON manifest (lower(left(labels ->> 'org.opencontainers.image.revision', 7) COLLATE "C"), id)
+	WHERE labels ? 'org.opencontainers.image.revision' AND deleted_at IS NOT NULL;
 -- Not partial: a plan for any statement with `deleted_at IS NULL` could then scan the whole index.
 CREATE INDEX manifest_search ON manifest ((left(encode(digest, 'hex'), 7)) COLLATE "C", package_id);
 

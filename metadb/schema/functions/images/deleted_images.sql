@@ -219,7 +219,7 @@ END $$;
 -- An automatic run has no deleted_by, even if it completed a deletion that a user had requested.
 CREATE OR REPLACE FUNCTION package_deletion_runs(p_package bigint, p_most integer, p_reach integer)
 RETURNS TABLE (id text, deleted_at timestamptz, deleted_by bigint, versions bigint, tags text[], complete boolean,
-	rules text[])
+	rules text[], images bigint)
 LANGUAGE plpgsql STABLE ROWS 10 AS $$
 DECLARE
 	page bigint[] := ARRAY(SELECT list_versions(p_package, true, p_reach, 0));
@@ -228,9 +228,13 @@ BEGIN
 		CASE WHEN count(m.deleted_by) = count(*) THEN max(m.deleted_by) END,
 		count(*), coalesce((array_agg(m.deleted_tags[1] ORDER BY q.id DESC)
 			FILTER (WHERE tag_counts(m.deleted_tags[1])))[1:3], '{}'), cardinality(page) < p_reach,
-		array_remove(array_agg(DISTINCT m.deletion_rule), NULL)
+		array_remove(array_agg(DISTINCT m.deletion_rule), NULL), count(*) FILTER (WHERE m.is_image)
 	FROM unnest(page) AS q(id) CROSS JOIN LATERAL (SELECT l.deletion_run, l.deleted_at, l.deferred_at, l.deleted_by,
-		l.deleted_tags, l.untagged_at, l.deletion_rule FROM manifest l WHERE l.id = q.id LIMIT 1) m
+		l.deleted_tags, l.untagged_at, l.deletion_rule, CASE WHEN l.deleted_tags <> '{}'
+			THEN deleted_tagged(l.deleted_tags) ELSE l.subject_digest IS NULL AND NOT EXISTS (
+			SELECT FROM manifest_child c WHERE c.package_id = p_package AND c.algorithm = l.algorithm
+			AND c.digest = l.digest OFFSET 0) END AS is_image
+		FROM manifest l WHERE l.id = q.id LIMIT 1) m
 	WHERE m.deletion_run IS NOT NULL GROUP BY m.deletion_run ORDER BY 2 DESC LIMIT p_most;
 END $$;
 

@@ -149,6 +149,50 @@ BEGIN
 	END LOOP;
 END $$;
 
+-- Like search_images(), for the restorable images of a commit, in the packages of which the caller is an admin.
+CREATE OR REPLACE FUNCTION search_deleted_images(p_query package_query, p_term text, p_limit integer)
+RETURNS jsonb LANGUAGE plpgsql STABLE SET enable_sort = off SET enable_bitmapscan = off SET jit = off AS $$
+DECLARE
+	hex text := substring(lower(p_term COLLATE "C") FROM '^[0-9a-f]{7,}$');
+	images jsonb := '[]';
+	s read_scope;
+	m record;
+BEGIN
+	IF hex IS NULL THEN
+		RETURN images;
+	END IF;
+	p_query.whole := true; -- in_scope() decides access
+	FOR m IN SELECT k.id, k.package_id, k.algorithm, k.digest, k.deleted_at, k.deleted_tags,
+			lower(k.labels ->> 'org.opencontainers.image.revision' COLLATE "C") AS revision FROM manifest k
+		WHERE lower(left(k.labels ->> 'org.opencontainers.image.revision', 7) COLLATE "C") = left(hex, 7)
+		AND k.labels ? 'org.opencontainers.image.revision' AND k.deleted_at IS NOT NULL
+		ORDER BY k.id DESC LIMIT 1000
+	LOOP
+		CONTINUE WHEN m.deleted_at = to_timestamp(0) OR NOT (m.revision ^@ hex OR hex ^@ m.revision)
+			OR EXISTS (SELECT FROM manifest_child c
+				WHERE (c.package_id, c.algorithm, c.digest) = (m.package_id, m.algorithm, m.digest)
+				AND (SELECT i.labels ? 'org.opencontainers.image.revision'
+					AND i.deleted_at > to_timestamp(0) FROM manifest i WHERE i.id = c.manifest_id));
+		IF s IS NULL THEN
+			s := read_scope_of(p_query.whose, p_query.token, p_query.namespace_id, :ROLE_ADMIN);
+		END IF;
+		CONTINUE WHEN NOT EXISTS (SELECT FROM package p, in_scope(s, p)
+			WHERE p.id = m.package_id AND package_fits(p_query, p, ''));
+		images := images || jsonb_build_object('id', m.id, 'field', 'commit', 'tag', m.deleted_tags[1]);
+		EXIT WHEN jsonb_array_length(images) = p_limit;
+	END LOOP;
+	RETURN images;
+END $$;
+
+-- The tag that names a version best. It is `fixed` if it has a version number or a commit, and so is unlikely to move.
+-- releaseTag() in gateway/web/site/listing.js has the same pattern.
+CREATE OR REPLACE FUNCTION naming_tag(p_version bigint) RETURNS TABLE (name text, fixed boolean)
+LANGUAGE sql STABLE ROWS 1 AS $$
+	SELECT t.name, t.name ~* '^v?[0-9]|[0-9][.][0-9]|[0-9a-f]{7}' AS fixed
+	FROM (SELECT g.name FROM tag g WHERE g.manifest_id = p_version AND NOT g.aside LIMIT 100) t
+	ORDER BY t.name ~ '^v?[0-9]+[.][0-9]+[.][0-9]' DESC, 2 DESC, length(t.name) DESC, t.name LIMIT 1
+$$;
+
 -- The package to which a former OWNER/NAME leads, if the caller can read it.
 CREATE OR REPLACE FUNCTION search_former_name(p_whose bigint, p_token bigint, p_name text)
 RETURNS TABLE (namespace_id bigint, login text, name text) LANGUAGE plpgsql STABLE AS $$

@@ -370,6 +370,19 @@ BEGIN
 	RETURN scan;
 END $$;
 
+-- The images that the indexes among these records list, for each account that has pulled the index.
+CREATE OR REPLACE FUNCTION pulled_platforms(p_records pull_record[])
+RETURNS TABLE (package_id bigint, account_id bigint, digest text) LANGUAGE plpgsql STABLE ROWS 10000 AS $$
+BEGIN
+	RETURN QUERY SELECT DISTINCT r.package_id, unnest(r.accounts), digest_text(c.algorithm, c.digest)
+	FROM (SELECT l.package_id, l.digest, array_agg(DISTINCT l.account_id) AS accounts FROM unnest(p_records) l
+		WHERE l.pulls > 0 AND l.digest <> '' AND NOT l.blob GROUP BY l.package_id, l.digest) r
+	CROSS JOIN LATERAL (SELECT m.id FROM manifest m WHERE m.package_id = r.package_id
+		AND m.algorithm = digest_algorithm(r.digest) AND m.digest = digest_bytes(r.digest) LIMIT 1) i
+	CROSS JOIN LATERAL (SELECT k.algorithm, k.digest FROM manifest_child k WHERE k.manifest_id = i.id UNION ALL
+		SELECT a.algorithm, a.digest FROM manifest_absent a WHERE a.manifest_id = i.id LIMIT 100) c;
+END $$;
+
 -- A page of records, or of their totals by account. It covers p_package_id, or else the packages, also deleted ones, of
 -- p_namespace_id, of all accounts named p_owner, or of the site. p_name also matches former names. There is no row if
 -- no owner or package matches. The page continues below the position (p_at, p_word), unless p_at is NULL.
@@ -455,9 +468,11 @@ BEGIN
 		WHERE NOT p_totals));
 	totals := CASE WHEN p_totals THEN to_json(ARRAY(SELECT json_build_object(
 			'account', pull_account_json(l.account_id), 'record_count', count(*),
-			'pull_count', sum(l.pulls), 'check_count', sum(l.checks),
+			'pull_count', coalesce(sum(l.pulls) FILTER (WHERE c.digest IS NULL), 0),
+			'check_count', coalesce(sum(l.checks) FILTER (WHERE c.digest IS NULL), 0),
 			'first_at', rfc3339(min(l.first_at)), 'last_at', rfc3339(max(l.last_at)))
-		FROM unnest(page) l GROUP BY l.account_id ORDER BY l.account_id DESC)) END;
+		FROM unnest(page) l LEFT JOIN pulled_platforms(page) c USING (package_id, account_id, digest)
+		GROUP BY l.account_id ORDER BY l.account_id DESC)) END;
 	-- Before the oldest of these packages was created, another one may have had the name.
 	since := date_trunc('second', greatest((SELECT s.since FROM pull_state s), (SELECT min(p.created_at)
 		FROM package p WHERE p.id = ANY (packages) AND (p_package_id IS NOT NULL OR p_name IS NOT NULL))));
