@@ -2,6 +2,7 @@
 import {api, card, command, copyButton, el, fill, icon, loadInto, session, size, t, table} from "./core.js";
 import {clientSetup, commandLine, loginSteps, registry} from "./commands";
 import {blobUrl, readLayer, readText} from "./layer";
+import {releaseTag, tagsOf} from "./listing";
 import {markdownView} from "./markdown";
 import {a} from "../text/artifact";
 
@@ -103,10 +104,12 @@ function chart(here, contents, tag, at) {
  * @param {Here} here @param {Required<Api.VersionContents>} contents @param {string | undefined} tag
  */
 function pullSteps(here, {name, layers, version}, tag) {
-	const source = `${registry}/${here.full}${tag ? `:${tag}` : `@${name}`}`,
-		target = here.name.replace(/.*\//, "");
 	const is = (/** @type {string} */ vendor) =>
 		[version.artifact_type, layers[0]?.media_type].some(type => type?.startsWith(`application/vnd.${vendor}.`));
+	// A build cache should follow its tag, and a package's overview is not about one version.
+	if (location.pathname !== here.home && !is("buildkit") && !is("ollama")) tag = releaseTag([tag, ...tagsOf(version)]);
+	const source = `${registry}/${here.full}${tag ? `:${tag}` : `@${name}`}`,
+		target = here.name.replace(/.*\//, "");
 	if (is("buildkit")) {
 		const insecure = location.protocol === "http:" ? ",registry.insecure=true" : "";
 		return steps("docker", `docker buildx build --cache-from type=registry,ref=${source}${insecure} .`);
@@ -120,8 +123,9 @@ function pullSteps(here, {name, layers, version}, tag) {
 		return steps("modctl", commandLine("modctl pull", `${source} --extract-from-remote --extract-dir ${target}`));
 	if (is("kitops")) return steps("kit", commandLine("kit unpack", `${source} -d ${target}`));
 	if (is("docker.ai")) return steps("docker", `docker model pull ${source}`);
-	// `oras pull` skips layers without a name.
-	if (layers.every(layer => layer.title)) return steps("oras", commandLine("oras pull", source));
+	// `oras pull` skips layers without a name, and refuses to write outside the current directory.
+	if (layers.every(({title}) => title && !/^([A-Za-z]:)?[/\\]|(^|\/)\.\.(\/|$)/.test(title)))
+		return steps("oras", commandLine("oras pull", source));
 	return steps("oras", commandLine("oras cp", `${source} --to-oci-layout ${target}`, "--from-plain-http"));
 }
 

@@ -7,6 +7,8 @@ import {texts} from "../text/commands";
 const PLAIN = location.protocol === "http:";
 const LOOPBACK = /^(localhost|127(\.\d+){3}|\[::1\])$/.test(location.hostname);
 const CHOSEN = "packhouse-client";
+const CHOSEN_PULLER = "packhouse-pull-client"; // outlasts the choice of a snippet, such as Compose
+const PULLERS = ["docker", "podman", "skopeo"];
 const SETUP_OPEN = "packhouse-client-setup";
 
 /** The host in image names. Clients take a name without a dot or a port for a user of Docker Hub. */
@@ -75,11 +77,31 @@ export function loginSteps(client, login, access) {
 	];
 }
 
-/** @param {string} client docker, podman or skopeo @param {string} image with its host, and a tag or digest */
-export function pullCommand(client, image) {
-	if (client !== "skopeo") return commandLine(`${client} pull`, image);
+/**
+ * @param {string} client docker, podman or skopeo @param {string} image with its host, and a tag or digest
+ * @param {Partial<Api.VersionPlatform>} [platform] selects one image of an index
+ */
+export function pullCommand(client, image, {os, architecture, variant} = {}) {
+	if (client !== "skopeo") {
+		const option = os ? `--platform ${[os, architecture, variant].filter(Boolean).join("/")} ` : "";
+		return commandLine(`${client} pull`, option + image);
+	}
 	const name = image.replace(/.*\//, "").replace(/[:@].*/, "");
-	return commandLine("skopeo copy", `docker://${image} oci-archive:${name}.tar`, "--src-tls-verify=false");
+	const options = Object.entries({os, arch: architecture, variant})
+		.map(([key, value]) => (value ? `--override-${key} ${value} ` : "")).join("");
+	return commandLine("skopeo copy", `${options}docker://${image} oci-archive:${name}.tar`, "--src-tls-verify=false");
+}
+
+/**
+ * Commands that push an image for two platforms. skopeo copies one, and the others build the current directory.
+ * @param {string} client docker, podman or skopeo @param {string} image with its host and tag
+ */
+export function multiPlatformCommands(client, image) {
+	const platforms = "--platform linux/amd64,linux/arm64";
+	if (client === "docker") return [`docker buildx build ${platforms} --tag ${image} --push .`];
+	if (client === "skopeo")
+		return [commandLine("skopeo copy", `--all docker://SOURCE docker://${image}`, "--dest-tls-verify=false")];
+	return [`podman build ${platforms} --manifest ${image} .`, commandLine("podman manifest push", `--all ${image}`)];
 }
 
 /**
@@ -102,8 +124,9 @@ export function pushCommands(client, owner, name) {
 }
 
 /** The client that the user last selected, if it is in the list, or else the first one. */
-export function chosenClient(clients = ["docker", "podman"]) {
-	return clients.find(client => client === localStorage.getItem(CHOSEN)) ?? clients[0];
+export function chosenClient(clients = PULLERS) {
+	const chosen = [CHOSEN, CHOSEN_PULLER].map(key => localStorage.getItem(key) ?? "");
+	return chosen.find(client => clients.includes(client)) ?? clients[0];
 }
 
 /**
@@ -116,6 +139,7 @@ export function clientChoice(draw, clients = ["docker", "podman", "skopeo", "hel
 	const output = el("div", {class: "commands"}, draw(first));
 	const select = choice(t.client, clients.map(client => [client, labels[client] ?? client]), first, client => {
 		localStorage.setItem(CHOSEN, client);
+		if (PULLERS.includes(client)) localStorage.setItem(CHOSEN_PULLER, client);
 		fill(output, draw(client));
 	});
 	return [select, output];

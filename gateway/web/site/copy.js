@@ -1,5 +1,5 @@
 // The dialog that copies a version to another package.
-import {api, confirmDialog, el, field, notice, showDialog, showInfo} from "./core.js";
+import {api, ApiError, confirmDialog, el, field, notice, showDialog, showInfo} from "./core.js";
 import {moveTag} from "./tag_force";
 import {texts} from "../text/copy";
 
@@ -38,7 +38,12 @@ export function copyDialog(path, owner, tag = "") {
 		const base = current ? current.data.digest : "";
 		const send = (more = {}) =>
 			api(`${path}/copy`, {method: "POST", body: {...body, base_digest: body.tag && base, ...more}});
-		if (!base || base === (await api(path)).data.name) return send();
+		if (!base || base === (await api(path)).data.name) {
+			const response = await send();
+			// The ID also recognizes the version's own package under a former name.
+			if (path.endsWith(`/${response.data.version_id}`) && (base || !body.tag)) throw new ApiError(texts.same, 0);
+			return response;
+		}
 		// The server explains the rule. The empty base prevents an unconfirmed move if the rule was just removed.
 		if (current && current.data.fixed_by) return send({base_digest: ""});
 		const warning = el("p", null, texts.moveWhy(`${body.package}:${body.tag}`, base.slice(0, 19)));

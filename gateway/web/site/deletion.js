@@ -24,8 +24,8 @@ function line(one) {
 		one.tags.length > 0
 			? el("strong", null, one.tags.slice(0, 20).join(", "), one.tags.length > 20 && ` ${t.andMore(one.tags.length - 20)}`)
 			: el("code", null, one.name.slice(0, 19)),
-		one.reason && el("span", {class: "quiet"}, ` ${one.reason}`),
 		parts > 0 && el("span", {class: "quiet"}, ` ${t.withParts(parts)}`),
+		one.reason && el("span", {class: "quiet"}, ` ${one.reason}`),
 	);
 }
 

@@ -252,7 +252,7 @@ function header(state) {
 				placeholder: t.searchPackages,
 				"aria-label": t.searchPackages,
 				value: words,
-				maxlength: "256",
+				maxlength: "1000",
 				autocomplete: "off",
 				autocapitalize: "none",
 				spellcheck: "false",

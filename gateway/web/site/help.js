@@ -2,7 +2,8 @@
 // documentation_url of some API errors points to #status-NUMBER on this page.
 import {api, command, count, el, followHash, page, size, t} from "./core.js";
 import {
-	clientChoice, clientSetup, commandLine, loginCommand, loginSteps, pullCommand, pushCommands, registry,
+	clientChoice, clientSetup, commandLine, loginCommand, loginSteps, multiPlatformCommands, pullCommand, pushCommands,
+	registry,
 } from "./commands";
 import {help} from "../text/help";
 
@@ -76,9 +77,12 @@ function clientSections(client, login) {
 	];
 	const setup = clientSetup(client) ?? privateCaSetup(client);
 	const push = pushCommands(client, login, "hello").map(line => command(line));
+	const multiPlatform = client !== "helm" && el("details", {id: "multi-platform"}, el("summary", null, help.multiPlatform),
+		el("p", null, rich(client === "skopeo" ? help.multiPlatformCopy : help.multiPlatformBuild)),
+		multiPlatformCommands(client, `${registry}/${login}/hello:2`).map(line => command(line)));
 	return [
 		["log-in", help.logIn, [setup, loginSteps(client, login, "write"), script]],
-		["push", help.push, [el("p", null, help.pushHow), push, el("p", null, help.pushWho)]],
+		["push", help.push, [el("p", null, help.pushHow), push, el("p", null, help.pushWho), multiPlatform]],
 		["pull", help.pull, [command(pull)]],
 	];
 }

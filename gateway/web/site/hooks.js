@@ -1,6 +1,6 @@
 // The webhook pages of an organization, of a user (/settings/hooks) and of a package (PKG/NAME/hooks).
 import {accountHeader, el, fill, icon, loadInto, notFoundPage, nullIfNotFound, page, redirectTo, signInAddress, t} from "./core.js";
-import {mayChangeSettings, packageHeader, packageHere} from "./listing";
+import {mayChangeSettings, missingPage, packageHeader, packageHere} from "./listing";
 import {drawHooks, loadHooks} from "./hook";
 import {org, organizationPage} from "./organization";
 
@@ -30,7 +30,7 @@ else
 		if (here === null) await loadInto(content, async () => draw(await loadHooks(place)));
 		else {
 			const found = await loadHooks(place).catch(error => (error.status === 403 ? error.message : nullIfNotFound(error)));
-			if (found === null) return notFoundPage();
+			if (found === null) return here ? missingPage(here) : notFoundPage();
 			fill(content, typeof found === "string" ? el("div", {class: "empty"}, icon("lock"), el("p", null, found)) : draw(found));
 		}
 		return [

@@ -1,5 +1,5 @@
 // Table rows, labels and URL parsing for packages and versions, shared by several pages.
-import {accountAddress, api, badge, chip, el, kindIcon, masthead, nullIfNotFound, session, size, t, tabs} from "./core.js";
+import {accountAddress, api, badge, chip, el, kindIcon, masthead, nullIfNotFound, redirectTo, session, size, t, tabs} from "./core.js";
 
 /** A version, or a tag that versionsOf() converted into one. @typedef {Api.PackageVersion & Partial<Api.PackageTag>} Version */
 
@@ -8,9 +8,9 @@ import {accountAddress, api, badge, chip, el, kindIcon, masthead, nullIfNotFound
  * at /package/NAME/… if the name begins with "package".
  * @param {boolean} part true on the package's other pages
  */
-export function packageHere(part) {
+export function packageHere(part, pathname = location.pathname) {
 	const [, kind, login, rest] = /** @type {string[]} */ (
-		/^\/(orgs|users)\/([^/]+)\/packages\/container\/(.+)$/.exec(location.pathname)
+		/^\/(orgs|users)\/([^/]+)\/packages\/container\/(.+)$/.exec(pathname)
 	);
 	const owner = login.toLowerCase();
 	const name = decodeURIComponent((part ? rest.replace(/\/[^/]*$/, "") : rest).replace(/^package\//, ""));
@@ -37,6 +37,7 @@ export function visibilityMark(visibility) {
 
 /**
  * The name, visibility and tabs that begin every page of a package. It never fails, and is null for an unreadable package.
+ * Under a former name, it opens the same page under the current one.
  * @param {ReturnType<typeof packageHere>} here
  * @param {"overview" | "versions" | "storage" | "policy" | "hooks" | "settings"} tab
  * @param {any} [loaded] the package with include=viewer, if the page has it; otherwise it is requested
@@ -44,6 +45,10 @@ export function visibilityMark(visibility) {
 export async function packageHeader({owner, name, path, home, below}, tab, loaded) {
 	const about = loaded ?? (await api(`${path}?include=viewer`).catch(() => null))?.data;
 	if (!about) return null;
+	if (tab !== "overview" && (about.owner.login !== owner || about.name !== name)) {
+		const current = packageHere(false, new URL(about.html_url).pathname);
+		return redirectTo(current.below(location.pathname.replace(/.*\//, "")) + location.search + location.hash);
+	}
 	const admin = about.viewer.role === "admin" || (await session).user?.auditor === true;
 	/** @param {string} key @param {Parameters<typeof import("./core.js").icon>[0]} symbol @returns {any} */
 	const link = (key, symbol) => [key, key === "overview" ? home : below(key), t.packageTabs[key], symbol];
@@ -63,6 +68,13 @@ export async function packageHeader({owner, name, path, home, below}, tab, loade
 		]),
 	);
 }
+
+/**
+ * The page of a package or version that was not found. It explains a deletion to those who may know of it.
+ * @param {ReturnType<typeof packageHere>} here @param {string} [id] of the version
+ * @returns {Promise<import("./core.js").Child>}
+ */
+export const missingPage = async (here, id) => (await import("./missing.js")).deletedPage(here, id);
 
 /** Whether the viewer of a package's or their own settings can change them. @param {{path: string} | null} here */
 export async function mayChangeSettings(here) {
@@ -131,6 +143,15 @@ export function tagsOf(version) {
 	return version.metadata.container.tags.toSorted((/** @type {string} */ a, /** @type {string} */ b) => tagRank(a) - tagRank(b));
 }
 
+/**
+ * The first tag that has a version number or a commit. Other tags tend to move, so commands prefer the digest to them.
+ * naming_tag() in the schema has the same pattern.
+ * @param {(string | undefined)[]} tags
+ */
+export function releaseTag(tags) {
+	return tags.find(tag => tag && tagRank(tag) < 3 && /^v?\d|\d\.\d|[\da-f]{7}/i.test(tag));
+}
+
 /** Groups tags by version, omitting signatures and attestations. @param {Api.PackageTag[]} tags @returns {Version[]} */
 export function versionsOf(tags) {
 	const found = new Map();
@@ -147,15 +168,6 @@ export function versionsOf(tags) {
 		if (!["signature", "attestation"].includes(tag.kind)) found.set(tag.version_id, version);
 	}
 	return [...found.values()];
-}
-
-/**
- * The versions whose digest begins with a text. The API has no such filter, so only the newest 100 are searched.
- * @param {string} path the package @param {string} prefix with or without the algorithm @returns {Promise<Version[]>}
- */
-export async function versionsByPrefix(path, prefix) {
-	const {data} = await api(`${path}/versions?include=trust&per_page=100`);
-	return data.filter((/** @type {Version} */ one) => one.name.includes(prefix.includes(":") ? prefix : `:${prefix}`));
 }
 
 /** The download size. For an index it is the range of its images' sizes. @param {Version} version */

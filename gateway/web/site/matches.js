@@ -2,6 +2,7 @@
 import {ago, api, badge, chip, el, fill, icon, loadInto, notice, t, table} from "./core.js";
 import {columnsOf, exportButton} from "./csv";
 import {violationText} from "./reason";
+import {withPlainHyphens} from "./search_results";
 import {policyBadge, severityBadge} from "./trust_marks";
 import {texts} from "../text/matches";
 
@@ -115,7 +116,7 @@ export function violationList(path, {mode, pending}) {
 }
 
 const asked = new URLSearchParams(location.search);
-const subject = (asked.get("q") ?? "").trim().replace(/^(cve|ghsa)-/i, prefix => prefix.toUpperCase());
+const subject = withPlainHyphens(asked.get("q") ?? "").trim().replace(/^(cve|ghsa)-/i, prefix => prefix.toUpperCase());
 const byId = VULNERABILITY.test(subject) || asked.get("id") === subject;
 
 /** The query of the search for a vulnerability. `id` marks an ID that looks like a component's name. @param {string} id */

@@ -1,6 +1,19 @@
-// Explains why a package has no such tag or digest, as the error of a pull does, and offers to restore it.
-import {ago, api, el, fill, notice, t, whileBusy} from "./core.js";
+// Explains why a package, a version or a tag is missing, as the error of a pull does, and offers to restore it.
+import {
+	accountAddress, ago, api, el, fill, icon, list, notFoundPage, notice, nullIfNotFound, session, t, whileBusy,
+} from "./core.js";
+import {packageHeader} from "./listing";
 import {texts} from "../text/missing";
+
+/** @typedef {ReturnType<typeof import("./listing.js").packageHere>} Here */
+
+/** The Restore button, and the place for its error. @param {() => Promise<any>} restore */
+function restoreButton(restore) {
+	const wrong = el("p", {class: "wrong", role: "alert"});
+	const click = () => whileBusy(button, restore).catch(error => fill(wrong, error.message));
+	const button = el("button", {type: "button", class: "main", click}, t.restore);
+	return [button, wrong];
+}
 
 /**
  * Returns null if the viewer knows of no deletion.
@@ -22,13 +35,43 @@ export async function deletionNotice(path, reference, viewer) {
 		if (isTag && (await api(`${path}/versions?tag=${reference}`)).data.length === 0)
 			await api(`${path}/tags/${reference}`, {method: "PUT", body: {digest, base_digest: ""}});
 	};
-	const wrong = el("p", {class: "wrong", role: "alert"});
-	const click = () => whileBusy(button, restore).catch(error => fill(wrong, error.message));
-	const button = el("button", {type: "button", class: "main", click}, t.restore);
+	const [button, wrong] = restoreButton(restore);
 	return notice(
 		"warning",
 		el("p", null, texts.deleted(isTag ? reference : reference.slice(0, 19), ago(found.deleted_at)),
 			found.deleted_by_rule && texts.byRule(found.deleted_by_rule), state && texts[state], until && texts.until(ago(until))),
 		allowed && [el("p", {class: "tags below"}, button), wrong],
 	);
+}
+
+/** Offers to restore the package if the viewer is an admin of a deleted one with this name. @param {Here} here */
+async function deletedPackage({path, owner, name, full}) {
+	const deleted = path.replace(/\/packages\/container\/.*/, "/deleted-packages");
+	const found = (await session).user && (await list(`${deleted}?after=&per_page=100`, 500).catch(() => null));
+	const one = found?.data.find((/** @type {Api.Package} */ each) => each.name === name);
+	if (!one) return notFoundPage();
+	const [button, wrong] = restoreButton(() => api(`${deleted}/${one.id}/restore`, {method: "POST"}));
+	return el(
+		"div",
+		{class: "empty"},
+		icon("box"),
+		el("h1", null, texts.title(full)),
+		one.restorable_until && el("p", null, texts.permanent, ago(one.restorable_until)),
+		el("div", {class: "line"}, button, el("a", {class: "button", href: accountAddress(owner)}, t.toPackages)),
+		wrong,
+	);
+}
+
+/** See missingPage() in listing.js. @param {Here} here @param {string} [id] */
+export async function deletedPage(here, id) {
+	const about = id && (await api(`${here.path}?include=viewer`).catch(nullIfNotFound))?.data;
+	if (!about) return deletedPackage(here);
+	const found = /^[1-9]\d{0,17}$/.test(id) &&
+		(await api(`${here.path}/versions/last-deletion?version_id=${id}`)).data.deletion;
+	if (!found) return notFoundPage();
+	return [
+		await packageHeader(here, "versions", about),
+		await deletionNotice(here.path, found.digest, about.viewer),
+		el("p", {class: "more"}, el("a", {href: here.below("versions")}, t.allTagsAndVersions)),
+	];
 }

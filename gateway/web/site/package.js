@@ -6,21 +6,16 @@ import {
 	copyButton,
 	count,
 	el,
-	fill,
 	icon,
-	list,
-	notFoundPage,
 	notice,
 	nullIfNotFound,
 	page,
 	redirectTo,
-	session,
 	t,
 	table,
-	whileBusy,
 } from "./core.js";
 import {artifactView} from "./artifact";
-import {packageHeader, packageHere, platformsHeading, platformsOf, sizeOf, tagChips, tagsOf, versionsByPrefix, versionsOf} from "./listing";
+import {missingPage, packageHeader, packageHere, platformsHeading, platformsOf, releaseTag, sizeOf, tagChips, tagsOf, versionsOf} from "./listing";
 import {hasTrust, versionMarks} from "./marks";
 import {pulls} from "./pulls";
 import {readmeCard} from "./readme";
@@ -147,9 +142,10 @@ function usageAndTags(about, login) {
 		refused =
 			tag.trust?.policy === "refused" &&
 			notice("danger", overview.refused(tag.name), " ", el("a", {href: `${below(version.id)}?tag=${tag.name}`}, overview.why));
-	const artifact = about.viewer.role !== "auditor" && artifactView(here, version, tag.name);
+	const name = releaseTag(shownVersions(about).filter(one => one.id === version.id).flatMap(tagsOf)) ?? tag.name;
+	const artifact = about.viewer.role !== "auditor" && artifactView(here, version, name);
 	return [
-		about.viewer.role === "auditor" ? refused : artifact ? [refused, artifact] : useImageCard(full, tag.name, tag.digest, about.visibility !== "public", login, refused),
+		about.viewer.role === "auditor" ? refused : artifact ? [refused, artifact] : useImageCard(full, name, tag.digest, about.visibility !== "public", login, refused),
 		el("h2", null, about.releases?.length > 0 ? overview.releasesFirst : t.tags),
 		tagTable(about),
 		el("p", {class: "more"}, el("a", {href: below("versions")}, t.allTagsAndVersions)),
@@ -162,36 +158,10 @@ function quotaNotice({viewer}) {
 	return viewer.full_quota && notice("warning", overview.overQuota(viewer.full_quota === "package" ? full : here.owner), " ", link);
 }
 
-/** Offers to restore the package if the viewer is an admin of a deleted one with this name. */
-async function missingPage() {
-	const deleted = path.replace(/\/packages\/container\/.*/, "/deleted-packages");
-	const found = (await session).user && (await list(`${deleted}?after=&per_page=100`, 500).catch(() => null));
-	const one = found?.data.find((/** @type {Api.Package} */ each) => each.name === here.name);
-	if (!one) return notFoundPage();
-	const wrong = el("p", {class: "wrong", role: "alert"});
-	const restore = async () => {
-		await api(`${deleted}/${one.id}/restore`, {method: "POST"});
-	};
-	const button = el(
-		"button",
-		{type: "button", class: "main", click: () => whileBusy(button, restore).catch(error => fill(wrong, error.message))},
-		t.restore,
-	);
-	return el(
-		"div",
-		{class: "empty"},
-		icon("box"),
-		el("h1", null, overview.deleted(full)),
-		one.restorable_until && el("p", null, overview.permanent, ago(one.restorable_until)),
-		button,
-		wrong,
-	);
-}
-
 /** The page of a tag or digest, or null. @param {string} reference */
 async function versionAddress(reference) {
 	if (SHORT_DIGEST.test(reference)) {
-		const [match] = await versionsByPrefix(path, reference);
+		const [match] = (await api(`${path}/versions?q=${reference}`)).data;
 		return match ? below(match.id) : null;
 	}
 	const filter = new URLSearchParams({[reference.includes(":") ? "digest" : "tag"]: reference});
@@ -205,7 +175,7 @@ page(full, async ({user}) => {
 	if (found === null) {
 		// the package's other pages have their own URLs
 		const shorter = location.pathname.replace(/\/package(\/[^/]+\/(versions|settings|\d+))$/, "$1");
-		return shorter === location.pathname ? missingPage() : redirectTo(shorter + location.search);
+		return shorter === location.pathname ? missingPage(here) : redirectTo(shorter + location.search);
 	}
 	const about = found.data,
 		own = new URL(about.html_url).pathname;

@@ -1,7 +1,7 @@
 // The pull policy of an organization, a user (/settings/policy) or a package (PKG/NAME/policy). The views for signers,
 // blocks and violations are loaded on demand.
 import {accountHeader, api, el, icon, notFoundPage, nullIfNotFound, page, redirectTo, signInAddress, t, tabs} from "./core.js";
-import {mayChangeSettings, packageHeader, packageHere} from "./listing";
+import {mayChangeSettings, missingPage, packageHeader, packageHere} from "./listing";
 import {org, organizationPage} from "./organization";
 import {policyForm} from "./policy_form";
 import {organizationSecurityTabs} from "./security_tabs";
@@ -44,7 +44,7 @@ else
 		const mayChange = await mayChangeSettings(here);
 		const header = here ? packageHeader(here, "policy") : accountHeader("policy");
 		const draw = await load().catch(error => (error.status === 403 && !error.signOn ? error.message : nullIfNotFound(error)));
-		if (draw === null) return notFoundPage();
+		if (draw === null) return here ? missingPage(here) : notFoundPage();
 		if (typeof draw === "string") return [await header, el("div", {class: "empty"}, icon("lock"), el("p", null, draw))];
 		const owner = here?.owner ?? user.login,
 			own = owner === user.login;

@@ -4,14 +4,16 @@ import {accountAddress, ago, api, avatar, command, el, icon, list, OWNER, page, 
 import {chosenClient, pullCommand, registry} from "./commands";
 import {packageTable} from "./package_table";
 import {newLoginOf} from "./renamed";
-import {imageAddress, imageName, isSearchable} from "./search_results";
+import {imageAddress, imageName, isSearchable, withPlainHyphens} from "./search_results";
 import {search} from "../text/search";
 
 const ROWS = 30;
 const asked = new URLSearchParams(location.search);
-const words = (asked.get("q") ?? "").trim();
+const words = withPlainHyphens(asked.get("q") ?? "").trim();
 const isDigest = /^sha(256|512):/i.test(words);
-const NOTHING = {packages: [], accounts: [], images: [], query: {owner: null, name: "", version: ""}, next: null};
+const NOTHING = {
+	packages: [], accounts: [], images: [], deleted_images: [], query: {owner: null, name: "", version: ""}, next: null,
+};
 
 /** @param {string} [after] */
 function address(after) {
@@ -38,7 +40,8 @@ async function runSearch() {
  * The address of the only result that the query can mean, if any.
  * @param {Awaited<ReturnType<typeof runSearch>>} found
  */
-function onlyResult({images, packages, accounts, next, query: {owner, name, version}}) {
+function onlyResult({images: live, deleted_images, packages, accounts, next, query: {owner, name, version}}) {
+	const images = live.length > 0 ? live : deleted_images;
 	const lower = name.toLowerCase(), alone = packages.length === 1 && next === null;
 	const isNamed = (/** @type {string} */ full) => full === lower || full.replace(/^.*?\//, "") === lower;
 	if (images.length === 1 && (name ? isNamed(images[0].package) : packages.length + accounts.length === 0))
@@ -61,6 +64,9 @@ function image(one) {
 		command(pullCommand(chosenClient(), one.reference.replace(/^[^/]*/, registry))),
 	);
 }
+
+/** Its page offers to restore it. @param {Api.FoundImage} one */
+const deletedImage = one => el("li", {"data-row": true}, el("a", {class: "name", href: imageAddress(one)}, imageName(one)));
 
 /** The newest packages of the account that the query names. @returns {Promise<Api.Package[]>} */
 async function ownerPackages() {
@@ -89,11 +95,11 @@ page(words === "" ? search.title : words, async state => {
 	if (/^(CVE-\d{4}-\d+|GHSA(-\w{4}){3})$/i.test(words)) return redirectTo(`/security?q=${words}`);
 	if (words === "") return [heading, el("p", {class: "lead"}, search.how)];
 	const [found, owned] = await Promise.all([runSearch(), ownerPackages()]);
-	const {images, accounts, next, query} = found, only = onlyResult(found);
+	const {images, deleted_images: deleted, accounts, next, query} = found, only = onlyResult(found);
 	if (only !== null) return redirectTo(only);
 	/** @type {Api.Package[]} */
 	const data = [...new Map([...found.packages, ...owned].map(one => [one.id, one])).values()];
-	if (images.length + data.length + accounts.length === 0 && next === null && !asked.get("after")) {
+	if (images.length + deleted.length + data.length + accounts.length === 0 && next === null && !asked.get("after")) {
 		const owner = new RegExp(`^(${OWNER})/`, "i").exec(query.name)?.[1];
 		const renamed = owner && (await newLoginOf(owner, state));
 		if (renamed) return redirectTo(`/search?q=${encodeURIComponent(words.replace(`${owner}/`, `${renamed}/`))}`);
@@ -111,10 +117,11 @@ page(words === "" ? search.title : words, async state => {
 	return [
 		heading,
 		images.length > 0 && [el("h2", null, search.images), el("ul", {class: "found-images"}, images.map(image))],
+		deleted.length > 0 && [el("h2", null, search.deleted), el("ul", {class: "found-images"}, deleted.map(deletedImage))],
 		found.more_images && el("p", {class: "quiet"}, search.moreImages),
 		accounts.length > 0 && [el("h2", null, search.people), el("ul", {class: "accounts"}, accounts.map(account))],
-		data.length > 0 && [images.length + accounts.length > 0 && el("h2", null, t.packages), packageTable(data, true)],
-		data.length + images.length === 0 && el("p", {class: "quiet"}, t.noPackageFits),
+		data.length > 0 && [images.length + deleted.length + accounts.length > 0 && el("h2", null, t.packages), packageTable(data, true)],
+		data.length + images.length + deleted.length === 0 && el("p", {class: "quiet"}, t.noPackageFits),
 		owned.length >= ROWS && el("p", {class: "more"}, el("a", {href: accountAddress(words.toLowerCase())}, search.allOf(words))),
 		pager(asked.get("after") ? address() : null, next === null ? null : address(decodeURIComponent(next))),
 	];

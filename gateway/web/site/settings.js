@@ -1,6 +1,5 @@
 // PKG/NAME/settings: the settings of a package. Each section saves its own changes and reports the result.
 import {
-	accountAddress,
 	ago,
 	api,
 	autocompleteField,
@@ -9,10 +8,8 @@ import {
 	dangerZone,
 	el,
 	field,
-	fill,
 	icon,
 	manualLink,
-	notFoundPage,
 	notice,
 	nullIfNotFound,
 	page,
@@ -24,7 +21,7 @@ import {
 	whileBusy,
 	translate,
 } from "./core.js";
-import {packageHeader, packageHere, visibilityMark} from "./listing";
+import {missingPage, packageHeader, packageHere, visibilityMark} from "./listing";
 import {linkRepository} from "./repository";
 import {access, actions, codespaces, why} from "./access";
 import {s} from "../text/settings";
@@ -205,33 +202,6 @@ function ownership() {
 	);
 }
 
-/** Replaces the page after the package was deleted, and offers to restore it. */
-async function gone() {
-	const {data} = await api(`${path.split("/packages/")[0]}/deleted-packages?per_page=100`).catch(() => ({
-		data: [],
-	}));
-	const until = data.find((/** @type {Api.Package} */ one) => one.name === name)?.restorable_until;
-	const restore = button(
-		s.restore,
-		async () => {
-			await api(`${path}/restore`, {method: "POST"});
-			location.replace(home);
-		},
-		{class: "main"},
-	);
-	fill(
-		/** @type {HTMLElement} */ (document.querySelector("main")),
-		el(
-			"div",
-			{class: "empty"},
-			icon("box"),
-			el("h1", null, s.deleted(full)),
-			until && el("p", null, s.restorableUntil, ago(until)),
-			el("div", {class: "line"}, restore, el("a", {class: "button", href: accountAddress(owner)}, t.toPackages)),
-		),
-	);
-}
-
 /** Translates the reasons for the actions that the user may not take. @param {typeof about} data */
 async function withReasons(data) {
 	for (const action of Object.values(data.viewer.actions)) action.reason = (await translate(action)) ?? action.reason;
@@ -251,7 +221,7 @@ function deletion() {
 			s.deleteIt,
 			{method: "DELETE", path: `${path}${parameters ? `?${parameters}` : ""}`},
 			{name},
-		).then(gone);
+		);
 	const refused = !allowed && !parameters;
 	return settingRow(
 		s.deleteIt,
@@ -263,7 +233,7 @@ function deletion() {
 page(`${t.settings} · ${full}`, async state => {
 	if (state.user === null) return redirectTo(signInAddress());
 	const found = await api(SHOWN).catch(nullIfNotFound);
-	if (found === null) return notFoundPage();
+	if (found === null) return missingPage(here);
 	about = await withReasons(found.data);
 	owners = [state.user.login, ...state.organizations];
 	const {allowed, reason} = about.viewer.actions.settings;

@@ -1,7 +1,7 @@
 // "Use this image": the pull command and snippets for a Dockerfile, Compose and Kubernetes.
 import {card, command, el, t} from "./core.js";
 import {
-	clientChoice, clientSetup, codeBlock, commandLine, loginSteps, pullCommand, registry, tokenLink,
+	chosenClient, clientChoice, clientSetup, codeBlock, commandLine, loginSteps, pullCommand, registry, tokenLink,
 } from "./commands";
 import {snippets} from "../text/snippets";
 
@@ -57,7 +57,7 @@ export function useImageCard(full, tag, digest, restricted, login = "USERNAME", 
 			restricted && el("p", null, snippets.ctrPassword, " ", tokenLink("read")),
 		],
 		reference: () => use(command(image)),
-		digest: () => steps("docker", command(pullCommand("docker", `${repository}@${digest}`))),
+		digest: () => steps(chosenClient(), command(pullCommand(chosenClient(), `${repository}@${digest}`))),
 		dockerfile: () => steps("docker", command(`FROM ${image}@${digest}`)),
 		compose: () => steps("docker", codeBlock(`services:\n  ${name}:\n    image: ${image}`)),
 		kubernetes: () => [

@@ -3,7 +3,7 @@ import {
 	accountAddress, accountHeader, api, card, el, fill, icon, loadInto, notFoundPage, notice, nullIfNotFound, page,
 	quotaBar, redirectTo, session, showToast, signInAddress, size, t, table,
 } from "./core.js";
-import {mayChangeSettings, packageHeader, packageHere} from "./listing";
+import {mayChangeSettings, missingPage, packageHeader, packageHere} from "./listing";
 import {org, organizationPage} from "./organization";
 import {pauseNotice} from "./cleanup_notices";
 import {retentionForm} from "./retention";
@@ -124,7 +124,7 @@ if (OWN || here !== null)
 		const content = el("div");
 		if (here !== null) {
 			const found = await load().catch(error => (error.status === 403 ? error.message : nullIfNotFound(error)));
-			if (found === null) return notFoundPage();
+			if (found === null) return here ? missingPage(here) : notFoundPage();
 			fill(
 				content,
 				typeof found === "string"

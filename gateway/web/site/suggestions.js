@@ -11,9 +11,10 @@ async function load(text) {
 	// `anonymous` keeps the sign-in dialog closed while the user is typing.
 	const {data} = await api(`search?${new URLSearchParams({q: text, per_page: String(ROWS)})}`, {anonymous: true});
 	/** @type {Api.SearchResults} */
-	const {images = [], packages, accounts} = data;
+	const {images = [], deleted_images = [], packages, accounts} = data;
 	return [
 		...images.map(one => [imageName(one), suggestions[one.matched], imageAddress(one)]),
+		...deleted_images.map(one => [imageName(one), suggestions.deleted, imageAddress(one)]),
 		...packages.map(one => [`${one.owner.login}/${one.name}`, suggestions.package, new URL(one.html_url).pathname]),
 		...accounts.slice(0, ROWS).map(one => [one.login, suggestions.account, accountAddress(one.login)]),
 	];

@@ -148,7 +148,7 @@ function inProgress({scan, policy, attachments, verifying}) {
  * Returns a tab's part of a report, which updates itself while a scan or a verdict is pending.
  * @param {Here} here @param {Required<Api.PackageVersion>} version the version, or its image for the selected platform
  * @param {import("./core.js").Session} state
- * @param {{tab: string, image: {id: number, name: string | null} | null, changed: (trust: Api.TrustReport) => void}} page
+ * @param {{tab: string, image: {id: number, name: string | null, file: string} | null, changed: (trust: Api.TrustReport) => void}} page
  *   `image` has the SBOM; its name is null if it is the version itself
  * @returns {Promise<{verdict: HTMLElement, content: HTMLElement[]}>}
  */
@@ -182,7 +182,7 @@ export async function trustReport(here, version, state, {tab, image, changed}) {
 	const rescans = ["write", "admin"].includes(role) && ["done", "failed"].includes(scan.state);
 	const sbom = scan.state === "done" && image && `/api/v3/${here.path}/versions/${image.id}/sbom`;
 	const actions = [
-		sbom && el("a", {class: "button", href: sbom, download: `${here.name.replace(/.*\//, "")}-${image.id}.cdx.json`}, icon("download"), texts.sbom(image.name)),
+		sbom && el("a", {class: "button", href: sbom, download: `${image.file}.cdx.json`}, icon("download"), texts.sbom(image.name)),
 		rescans && action(scan.pending ? texts.queued : texts.scanAgain, scanAgain, {disabled: scan.pending}),
 	];
 	const facts = definitions([

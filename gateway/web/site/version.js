@@ -12,7 +12,6 @@ import {
 	fill,
 	icon,
 	loadInto,
-	notFoundPage,
 	notice,
 	nullIfNotFound,
 	page,
@@ -27,7 +26,7 @@ import {
 import {artifactView, foreignSize} from "./artifact";
 import {chosenClient, clientSetup, commandLine, pullCommand, registry} from "./commands";
 import {commitFact} from "./commits";
-import {kindName, packageHeader, packageHere, platformsOf, sizeOf, tagsOf} from "./listing";
+import {kindName, missingPage, packageHeader, packageHere, platformsOf, releaseTag, sizeOf, tagsOf} from "./listing";
 import {digestInTag, hasTrust, versionMarks} from "./marks";
 import {imagesOf, isAttachment, platformName, stepText, withParameters} from "./platforms";
 import {pulls} from "./pulls";
@@ -223,7 +222,7 @@ function signatures(digest, all) {
 			attachmentTable(all),
 			el("p", {class: "quiet below"}, texts.verify),
 			!all.every(isNotary) && [
-				command(commandLine("cosign verify", `--key cosign.pub ${image}`)),
+				command(commandLine("cosign verify", `--key cosign.pub --insecure-ignore-tlog ${image}`)),
 				command(commandLine("cosign verify", `${KEYLESS} ${image}`)),
 			],
 			all.some(isNotary) && command(commandLine("notation verify", image)),
@@ -330,14 +329,16 @@ function overviewTab(view, report, notices) {
 	const {contents, image, platform, selected, tag, state} = view,
 		{version} = contents;
 	const titled = (/** @type {string} */ title) => (platform ? `${title} · ${platform}` : title);
-	const {os, architecture, variant} = (selected && image?.version.platform) || {};
-	const option = os ? `--platform ${[os, architecture, variant].filter(Boolean).join("/")} ` : "";
-	const client = chosenClient();
+	const client = chosenClient(),
+		release = releaseTag([tag, ...tagsOf(version)]);
+	const byTag = (/** @type {string | undefined} */ name) => name !== undefined &&
+		command(pullCommand(client, `${reference}:${name}`, (selected && image?.version.platform) || {}));
 	const usage = artifactView(here, version, tag, contents) ?? el(
 		"div",
 		null,
-		tag !== undefined && command(pullCommand(client, `${option}${reference}:${tag}`)),
+		byTag(release),
 		command(pullCommand(client, `${reference}@${selected && image ? image.name : version.name}`)),
+		tag !== release && byTag(tag),
 		clientSetup(client),
 	);
 	return el(
@@ -437,7 +438,7 @@ function drawMarks(place, version) {
  * pull of its tag is refused for any platform.
  * @param {View} view @param {HTMLElement} marks @param {HTMLElement} verdict
  */
-function loadReport({contents: {version}, image, platform, selected, state}, marks, verdict) {
+function loadReport({contents: {version}, image, platform, selected, tag, state}, marks, verdict) {
 	const place = el("section", {id: "trust", class: "tidy"}),
 		narrowed = selected && image && tab !== "attachments" ? image.version : null;
 	const changed = (/** @type {Api.TrustReport} */ {scan, policy, ...report}) => {
@@ -446,7 +447,9 @@ function loadReport({contents: {version}, image, platform, selected, state}, mar
 	};
 	loadInto(place, async () => {
 		const {trustReport} = await import("./trust.js"),
-			sbom = image && {id: image.id, name: selected ? null : platform};
+			label = releaseTag([tag, ...tagsOf(version)]) ?? version.name.slice(7, 19),
+			file = [here.name.replace(/.*\//, ""), label, platform].filter(Boolean).join("-").replaceAll("/", "-"),
+			sbom = image && {id: image.id, name: selected ? null : platform, file};
 		const [whole, part] = await Promise.all([
 			trustReport(here, version, state, {tab: narrowed ? "" : tab, image: sbom, changed}),
 			narrowed && trustReport(here, narrowed, state, {tab, image: sbom, changed: () => null}),
@@ -460,7 +463,7 @@ function loadReport({contents: {version}, image, platform, selected, state}, mar
 /** The reports of a version whose content the viewer cannot read. @param {import("./core.js").Session} state */
 async function auditorPage(state) {
 	const version = (await api(`${path}/versions/${id}?include=viewer`).catch(nullIfNotFound))?.data;
-	if (!version) return notFoundPage();
+	if (!version) return missingPage(here, id);
 	const offered = ["overview", "vulnerabilities", "pulls"],
 		marks = el("span", {class: "tags"}),
 		verdict = el("div", {id: "verdict"});
@@ -479,7 +482,7 @@ async function auditorPage(state) {
 page(full, async state => {
 	const found = await api(`${path}/versions/${id}/contents?include=version,attached,downloads,trust`)
 		.catch(error => (state.user?.auditor && error.signOn ? null : nullIfNotFound(error)));
-	if (found === null) return state.user?.auditor ? auditorPage(state) : notFoundPage();
+	if (found === null) return state.user?.auditor ? auditorPage(state) : missingPage(here, id);
 	const {version} = found.data;
 	const [view, {notices, parentTag}] = await Promise.all([viewOf(found.data, state), relativesOf(version)]);
 	const {image, tag} = view,

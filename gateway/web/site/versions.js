@@ -14,6 +14,7 @@ import {
 	nullIfNotFound,
 	page,
 	pager,
+	redirectTo,
 	redraw,
 	showToast,
 	t,
@@ -22,9 +23,10 @@ import {
 	whileBusy,
 } from "./core.js";
 import {tagHistory, waitingImages, waitingTags} from "./history";
-import {packageHeader, packageHere, platformsHeading, platformsOf, sizeOf, tagChips, tagsOf, versionsByPrefix} from "./listing";
+import {missingPage, packageHeader, packageHere, platformsHeading, platformsOf, sizeOf, tagChips, tagsOf} from "./listing";
 import {digestInTag, hasTrust, versionMarks} from "./marks";
 import {deletionNotice} from "./missing";
+import {isSearchable} from "./search_results";
 import {trustCell, trustHeading} from "./trust_marks";
 import {texts} from "../text/versions";
 
@@ -42,7 +44,7 @@ const asked = new URLSearchParams(location.search);
 const VIEWS = ["tags", "all", "deleted"];
 const view = VIEWS.includes(asked.get("view") ?? "") ? /** @type {string} */ (asked.get("view")) : "tags";
 const tag = asked.get("tag") ?? ""; // that one
-const sought = asked.get("q") ?? ""; // of its name
+const sought = (asked.get("q") ?? "").trim(); // part of a tag, a commit or a digest
 const ORDERS = ["created", "oldest", "version", "size", "severity", "downloads", "last_downloaded"];
 const DIGEST_PREFIX = /^(sha\d+:)?[\da-f]{7,63}$/;
 const order = ORDERS.find(one => one === asked.get("sort") && view !== "deleted") ?? "created";
@@ -53,9 +55,21 @@ function address(parameters) {
 	return `${location.pathname}${query.size > 0 ? `?${query}` : ""}`;
 }
 
+/** @param {string} q @returns {Promise<Api.SearchResults>} */
+const searchAll = async q => (await api(`search?${new URLSearchParams({q, per_page: "100"})}`)).data;
+
+/** Where a pasted line leads: to the search for its version, here or in the package that it names. Null for a word. */
+async function pastedAddress() {
+	if (/^(sha\d+:)?[\w.-]*$/.test(sought) || !isSearchable(sought)) return null;
+	const {query} = await searchAll(sought);
+	if (query.owner !== null && `${query.owner}/${query.name}` !== full) return `/search?${new URLSearchParams({q: sought})}`;
+	return query.version === sought || (query.version === "" && query.owner === null) ? null : here({q: query.version});
+}
+
 /** The API cannot search deleted versions, so this filters their list, up to SEARCH_PAGES pages at a time. */
 async function deletedMatches() {
-	const wanted = (/** @type {Version} */ one) => tagsOf(one).some(matches) ||
+	const built = /^[\da-f]{7,64}$/i.test(sought) ? (await searchAll(`${full}@${sought}`)).deleted_images : [];
+	const wanted = (/** @type {Version} */ one) => tagsOf(one).some(matches) || built.some(({id}) => id === one.id) ||
 		one.name.startsWith(sought) || (DIGEST_PREFIX.test(sought) && one.name.includes(`:${sought}`));
 	const load = (/** @type {string} */ after) =>
 		list(`${path}/versions?include=counts&state=deleted&parts=false&after=${after}&per_page=100`, 0);
@@ -79,11 +93,8 @@ async function versions() {
 	if (view === "deleted" && sought !== "") return deletedMatches();
 	if (/^(sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})$/.test(sought))
 		return list(`${path}/versions?include=counts,trust&digest=${sought}`, 0);
-	if (sought !== "") {
-		const found = await list(`${path}/versions?include=counts,trust&q=${encodeURIComponent(sought)}&${after}`, ROWS);
-		if (found.data.some(isListed) || found.next !== null || !DIGEST_PREFIX.test(sought)) return found;
-		return {...found, data: await versionsByPrefix(path, sought)};
-	}
+	if (sought !== "")
+		return list(`${path}/versions?include=counts,trust&q=${encodeURIComponent(sought.slice(0, 128))}&${after}`, ROWS);
 	const filter = `${path}/versions?include=counts,trust&${{tags: "tagged=true&", all: "", deleted: "state=deleted&parts=false&"}[view]}`;
 	const sort = order === "created" ? "" : order === "oldest" ? "direction=asc&" : `sort=${order}&`;
 	return list(`${filter}${sort}${after}`, ROWS);
@@ -107,7 +118,7 @@ function matches(one) {
 /** Signatures and attestations have tags in cosign's older format, but are listed only among all versions. @param {Version} version */
 function isListed(version) {
 	const tags = tagsOf(version),
-		named = tag !== "" || /^sha\d+[:-]/.test(sought);
+		named = tag !== "" || tags.length === 0 || /^sha\d+[:-]/.test(sought);
 	return view !== "tags" || named || version.kind === "image" || tags.some(one => digestInTag(one) === null);
 }
 
@@ -166,8 +177,8 @@ async function recentDeletions(viewer) {
 			"li",
 			null,
 			el("span", null,
-				el("strong", null, texts.runOf(count(run.versions) + (run.complete ? "" : "+"))),
-				run.tags.length > 0 && ` (${run.tags.join(", ")}${run.versions > run.tags.length ? ", …" : ""})`,
+				el("strong", null, texts[run.images > 0 ? "imagesOf" : "runOf"](count(run.images || run.versions) + (run.complete ? "" : "+"))),
+				run.tags.length > 0 && ` (${run.tags.join(", ")}${run.images > run.tags.length ? ", …" : ""})`,
 				el("span", {class: "quiet"}, " · ", run.automatic ? texts.automatic : run.deleted_by?.login,
 					run.rules.map(rule => [" · ", el("bdi", null, texts.rule(rule))]), " · ", ago(run.deleted_at))),
 			el("span", null, purges && run.rules.length > 0 && [el("a", {href: ownerRuns}, texts.undoEverywhere), " "],
@@ -343,7 +354,7 @@ function searchForm() {
 			type: "search",
 			name: "q",
 			value: sought || tag,
-			maxlength: "200",
+			maxlength: "1000",
 			placeholder: t.findTag,
 			"aria-label": t.findTag,
 		}),
@@ -364,7 +375,6 @@ function emptyState(paged) {
 				sought + tag !== "" ? t.noSuchTag(sought || tag) :
 				view === "deleted" ? t.nothingDeleted : t.noTags,
 		),
-		view !== "deleted" && DIGEST_PREFIX.test(sought) && el("p", null, texts.prefixLimit),
 		sought + tag !== "" && el("a", {href: address({view: view === "deleted" ? view : ""})}, t.dropFilter),
 	);
 }
@@ -387,11 +397,16 @@ page(`${full} · ${t.versions}`, async state => {
 		const content = await (await import("./compare.js")).comparison(where).catch(nullIfNotFound);
 		return content === null ? notFoundPage() : [await header(), ...content];
 	}
+	const pasted = await pastedAddress();
+	if (pasted !== null) return redirectTo(pasted);
 	const found = await versions().catch(nullIfNotFound);
-	if (found === null) return notFoundPage();
+	if (found === null) return missingPage(where);
 	const admin = found.role === "admin" && state.read_only === null,
 		data = found.data.filter(isListed);
 	const mayMove = (await about())?.viewer.actions.push.allowed === true && !data[0]?.immutable_tags?.includes(tag);
+	// The API counts deleted parts too, which the list omits.
+	const listsDeleted = view === "deleted" && sought === "" && !asked.get("after"),
+		counts = found.counts.replace(/deleted=[1-9].*/, listsDeleted ? `deleted=${data.length}${found.next ? "+" : ""}` : "");
 	const tagged = (await about())?.tagged,
 		// "Purge all" and the runs ignore the search, so they are not offered beside its results.
 		undoes = admin && view === "deleted" && sought === "" && data.length > 0;
@@ -417,7 +432,7 @@ page(`${full} · ${t.versions}`, async state => {
 							"aria-current": one === view && (view === "deleted" || sought + tag === "") && "page",
 						},
 						t.views[one],
-						tabCount(one, found.counts, tagged),
+						tabCount(one, counts, tagged),
 					),
 				),
 			),

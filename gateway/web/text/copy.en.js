@@ -10,6 +10,7 @@ export const texts = {
 	invalidTag: "Use letters, digits, underscores, periods and hyphens, and do not begin with a period or a hyphen.",
 	copy: "Copy version",
 	copied: "Version copied",
+	same: "This version is already there. Enter another package or tag.",
 	moveTitle: "Move the existing tag?",
 	moveWhy: (/** @type {string} */ tag, /** @type {string} */ digest) => `${tag} will point to this version instead of ${digest}.`,
 	move: "Copy and move tag",

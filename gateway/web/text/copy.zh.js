@@ -10,6 +10,7 @@ export const texts = {
 	invalidTag: "只能使用字母、数字、下划线、句点和连字符，且不能以句点或连字符开头。",
 	copy: "复制版本",
 	copied: "版本已复制",
+	same: "此版本已在该位置。请输入其他软件包或标签。",
 	moveTitle: "移动已有的标签？",
 	moveWhy: (/** @type {string} */ tag, /** @type {string} */ digest) => `${tag} 将改为指向此版本，不再指向 ${digest}。`,
 	move: "复制并移动标签",

@@ -177,7 +177,7 @@ export const t = {
 	// versions
 	versions: "Versions",
 	views: words({tags: "Tags", all: "All versions", deleted: "Deleted"}),
-	findTag: "Search by tag or digest",
+	findTag: "Tag, commit or digest",
 	digest: "Digest",
 	order: "Sort by",
 	next: "Next page",

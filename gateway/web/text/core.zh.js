@@ -160,7 +160,7 @@ export const t = {
 	// versions
 	versions: "版本",
 	views: words({tags: "标签", all: "全部版本", deleted: "已删除"}),
-	findTag: "标签的一部分，或摘要",
+	findTag: "标签、提交或摘要",
 	digest: "摘要",
 	order: "排序",
 	next: "下一页",

@@ -17,7 +17,7 @@ export const texts = {
 		protected: "had a protected tag",
 		blocked: "kept because of a block",
 	},
-	tagsInUse: (/** @type {string} */ tags) => `without ${tags}, now on another version`,
+	tagsInUse: (/** @type {string} */ tags) => `(does not regain ${tags}, which another version has now)`,
 	frees: (/** @type {string} */ bytes, /** @type {Node} */ time) => [`This frees up to ${bytes}, `, time, " at the earliest."],
 	freesNothing: "This frees no space, because other versions use the same layers.",
 	irreversible: "Purged images cannot be restored.",

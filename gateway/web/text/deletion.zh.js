@@ -17,7 +17,7 @@ export const texts = {
 		protected: "曾带有受保护的标签",
 		blocked: "因封禁而保留",
 	},
-	tagsInUse: (/** @type {string} */ tags) => `不含 ${tags}（现已指向其他版本）`,
+	tagsInUse: (/** @type {string} */ tags) => `（不会恢复标签 ${tags}，它现已指向其他版本）`,
 	frees: (/** @type {string} */ bytes, /** @type {Node} */ time) => [`最多释放 ${bytes}，最早释放时间：`, time, "。"],
 	freesNothing: "不会释放空间，因为其他版本使用相同的层。",
 	irreversible: "清除后的镜像无法恢复。",

@@ -17,6 +17,9 @@ export const help = {
 		"An image name starts with the address of this registry and the owner, which is your username or an organization. The first push creates the package.",
 	pushWho:
 		"A new package is private unless its organization has set a different default. Initially, only you and the organization's owners can pull it.",
+	multiPlatform: "Push a multi-platform image",
+	multiPlatformBuild: "Run this in a directory that has a Dockerfile. Clients then pull the image for their own platform.",
+	multiPlatformCopy: "Replace `SOURCE` with the image to copy. Without `--all`, skopeo copies only one platform.",
 
 	pull: "Pull",
 

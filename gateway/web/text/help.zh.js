@@ -13,6 +13,9 @@ export const help = {
 	push: "推送",
 	pushHow: "镜像名称以本仓库的地址和所有者开头。所有者是您本人或一个组织。推送时会自动创建软件包。",
 	pushWho: "新的软件包是私有的，除非组织另有规定：起初只有您和组织的所有者可以拉取。",
+	multiPlatform: "推送多平台镜像",
+	multiPlatformBuild: "请在包含 Dockerfile 的目录中运行。之后客户端会拉取与自身平台对应的镜像。",
+	multiPlatformCopy: "请将 `SOURCE` 替换为要复制的镜像。不加 `--all` 时，skopeo 只复制一个平台。",
 
 	pull: "拉取",
 

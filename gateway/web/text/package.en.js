@@ -11,7 +11,5 @@ export const overview = {
 	why: "Show the reason",
 	overQuota: (/** @type {string} */ name) => `${name} has reached its storage quota, so pushes will fail. Delete versions, or ask for a larger quota.`,
 	showStorage: "Show storage",
-	deleted: (/** @type {string} */ name) => `${name} was deleted`,
-	permanent: "Permanent deletion: ",
 	missing: (/** @type {string} */ reference) => `This package has no version “${reference}”.`,
 };

@@ -11,7 +11,5 @@ export const overview = {
 	why: "查看原因",
 	overQuota: (/** @type {string} */ name) => `${name} 已达到存储配额，因此推送将会失败。请删除一些版本，或申请更大的配额。`,
 	showStorage: "查看存储",
-	deleted: (/** @type {string} */ name) => `${name} 已被删除`,
-	permanent: "永久删除时间：",
 	missing: (/** @type {string} */ reference) => `此软件包没有版本“${reference}”。`,
 };

@@ -2,9 +2,10 @@
 
 export const search = {
 	title: "Search",
-	how: "Enter part of a name, a tag, a commit or a digest, or paste an image reference or a CVE ID. " +
+	how: "Enter part of a name, a tag, a commit, a digest or a CVE ID, or paste a line that names an image. " +
 		"To narrow the search, add an owner or a name, as in acme/web 2.5.4.",
 	images: "Images",
+	deleted: "Deleted images",
 	matched: {tag: "found by tag", commit: "found by commit", digest: "found by digest"},
 	moreImages: "More images match. Add an owner or a name, as in acme/web latest.",
 	allOf: (/** @type {string} */ owner) => `All packages of ${owner}`,

@@ -73,7 +73,4 @@ export const s = {
 		`${plural(versions, "version", "versions")}, pulled ${plural(pulls, "time", "times")}.`,
 	lastPulled: "Last pulled ",
 	deleteWhy: "You can restore the package until it is purged (after 30 days by default).",
-	deleted: (/** @type {string} */ name) => `${name} was deleted`,
-	restorableUntil: "You can restore it until it is permanently deleted ",
-	restore: "Restore package",
 };

@@ -73,7 +73,4 @@ export const s = {
 		`${versions} 个版本，已拉取 ${pulls} 次。`,
 	lastPulled: "最近拉取：",
 	deleteWhy: "在永久清除之前（默认 30 天）可以恢复。",
-	deleted: (/** @type {string} */ name) => `${name} 已删除`,
-	restorableUntil: "在清理之前可以恢复，期限：",
-	restore: "恢复",
 };

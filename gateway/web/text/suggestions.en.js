@@ -5,6 +5,7 @@ export const suggestions = {
 	tag: "Tag",
 	commit: "Commit",
 	digest: "Digest",
+	deleted: "deleted image",
 	package: "Package",
 	account: "Account",
 };

@@ -5,6 +5,7 @@ export const suggestions = {
 	tag: "标签",
 	commit: "提交",
 	digest: "摘要",
+	deleted: "已删除的镜像",
 	package: "软件包",
 	account: "账户",
 };

@@ -19,6 +19,7 @@ export const texts = {
 	rule: (/** @type {string} */ name) => `Rule “${name}”`,
 	undoEverywhere: "Undo in all packages",
 	runOf: (/** @type {string} */ number) => `${number} ${number === "1" ? "version" : "versions"}`,
+	imagesOf: (/** @type {string} */ number) => `${number} ${number === "1" ? "image" : "images"}`,
 	undo: "Undo…",
 	purgeRun: "Purge…",
 	restoreAll: "Restore all…",
@@ -29,5 +30,4 @@ export const texts = {
 	totalSize: "Total size",
 	noneOnPage: "No match on this page, but there are other pages",
 	noneDeleted: (/** @type {string} */ text) => `No deleted image matches “${text}”`,
-	prefixLimit: "A shortened digest finds only the newest 100 versions. Enter the complete digest to search all of them.",
 };

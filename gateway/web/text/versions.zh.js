@@ -19,6 +19,7 @@ export const texts = {
 	rule: (/** @type {string} */ name) => `规则“${name}”`,
 	undoEverywhere: "在所有软件包中撤回",
 	runOf: (/** @type {string} */ number) => `${number} 个版本`,
+	imagesOf: (/** @type {string} */ number) => `${number} 个镜像`,
 	undo: "撤回…",
 	purgeRun: "清除…",
 	restoreAll: "全部恢复…",
@@ -29,5 +30,4 @@ export const texts = {
 	totalSize: "总大小",
 	noneOnPage: "本页没有匹配项，请查看其他页",
 	noneDeleted: (/** @type {string} */ text) => `没有与“${text}”匹配的已删除镜像`,
-	prefixLimit: "缩写的摘要只在最新的 100 个版本中查找。输入完整摘要可搜索所有版本。",
 };

@@ -282,7 +282,7 @@ await tests({
 				await settled(page);
 				await go(page, `/search?q=${owner}:1`);
 				assert.match(await words(page, "tbody"), new RegExp(`${org}/nested/${owner}`));
-				for (const q of ["%", "-:zqx", `${org}/%`, "x".repeat(257)]) {
+				for (const q of ["%", "-:zqx", `${org}/%`, "x".repeat(1001)]) {
 					await go(page, `/search?${new URLSearchParams({q})}`);
 					assert.match(await words(page, "h1"), /^No results/);
 				}

@@ -139,7 +139,7 @@ async function artifactsListTheirFiles(page) {
 	}
 	assert.deepEqual(await download(page, "a:has-text('data.csv')"), ["data.csv", "1,2"]);
 	await page.goto(`${packages}/package/data?version=all`, {waitUntil: "commit"});
-	await page.waitForSelector(`text=oras pull --${orasScheme} ${host}/${login}/data:all`);
+	await page.waitForSelector(`text=oras pull --${orasScheme} ${host}/${login}/data@sha256:`);
 	assert.doesNotMatch(await words(page), /docker pull/);
 }
 

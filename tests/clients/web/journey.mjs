@@ -195,7 +195,7 @@ if (language === "en") await tests({
 				await page.click(SUBMIT);
 				await page.waitForSelector("text=acme/shop was deleted");
 				assert.equal(await canPullAnonymously(), false);
-				await follow(page, "text=Restore package");
+				await follow(page, "button:text-is('Restore')");
 				assert.equal(await canPullAnonymously(), true);
 				await tab(page, "Retention");
 				assert.match(await words(page), /Pull requests/);

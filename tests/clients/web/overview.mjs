@@ -41,13 +41,13 @@ await tests({
 				await go(page, home);
 				assert.match(await words(page, "aside"), /Source\s+git.test\/acme\/app\s+License\s+MIT/);
 				assert.equal(await words(page, ".lead"), "Current");
-				assert.equal(await words(page, ".pull code"), `docker pull ${image}:latest`);
+				assert.equal(await words(page, ".pull code"), `docker pull ${image}:3.0.0`);
 				await page.selectOption("[aria-label=Client]", "dockerfile");
-				assert.equal(await words(page, ".pull code"), `FROM ${image}:latest@${digest}`);
+				assert.equal(await words(page, ".pull code"), `FROM ${image}:3.0.0@${digest}`);
 				await page.selectOption("[aria-label=Client]", "containerd");
-				assert.ok((await words(page, ".pull code")).endsWith(` --user ${owner} ${image}:latest`));
+				assert.ok((await words(page, ".pull code")).endsWith(` --user ${owner} ${image}:3.0.0`));
 				await page.selectOption("[aria-label=Client]", "compose");
-				assert.equal(await words(page, ".pull pre"), `services:\n  app:\n    image: ${image}:latest`);
+				assert.equal(await words(page, ".pull pre"), `services:\n  app:\n    image: ${image}:3.0.0`);
 				await page.selectOption("[aria-label=Client]", "kubernetes");
 				assert.match(await words(page), /docker-registry packhouse-pull[^]*imagePullSecrets:\s+- name: packhouse-pull/);
 				assert.match(await page.getAttribute("a.chip:text-is('latest')", "href"), /\/app\/\d+\?tag=latest$/);

@@ -147,8 +147,9 @@ await tests({
 				await page.click("#delete button");
 				assert.match(await words(page, "dialog"), /1 version, pulled 0 times/);
 				await confirm(page, {"#confirm": "team/plain"});
-				await page.waitForSelector("text=You can restore it until");
-				await page.click("text=Restore package");
+				await page.waitForSelector("text=Permanent deletion");
+				await page.click("button:text-is('Restore')");
+				await page.click("main nav >> text=Overview");
 				await page.waitForURL(/[/]package[/]team%2Fplain$/);
 				await settled(page);
 				assert.match(await words(page), /docker pull .*plain:v1/);

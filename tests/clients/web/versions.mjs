@@ -48,7 +48,7 @@ await tests({
 			await follow(page, "tbody a:text-is('multi-2')");
 			assert.match(await words(page, section("Annotations")), /channel\s+beta/);
 			await follow(page, ".tabs a:text-is('Attachments (1)')");
-			assert.match(await words(page, section("Signatures")), /cosign tag.*cosign verify .*--key cosign.pub \S+@sha256:/s);
+			assert.match(await words(page, section("Signatures")), /cosign tag.*cosign verify .*--key cosign.pub --insecure-ignore-tlog \S+@sha256:/s);
 			await follow(page, ".tabs a:text-is('Layers')");
 			assert.match(await words(page), /multi-2 · linux.amd64.*1 layer,/s);
 			await Promise.all([redrawn(page), page.selectOption("[aria-label=Platform]", "linux/arm64")]);
