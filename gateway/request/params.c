@@ -155,15 +155,6 @@ const char *api_params_fit(struct request *rq, const char *field)
 
 	if (value == NULL && query != NULL)
 		value = arena_own_json(rq->arena, json_string(query));
-	if (params_lacks_unit(schema, value)) {
-		long long n = strtoll(json_string_value(value), NULL, 10);
-
-		return reply_message(
-			rq,
-			"[duration_needs_unit number _ _] needs a unit, as in %lldd, "
-			"%lldh or %llds",
-			n, n, n);
-	}
 	set_message_code(rq, schema, value);
 	if (*words == '\0')
 		return more;
@@ -217,6 +208,14 @@ static int refuse_value(struct request *rq, const json_t *schema, const char *na
 	json_t *one;
 	size_t i;
 
+	if (params_lacks_unit(schema, said)) {
+		long long n = strtoll(json_string_value(said), NULL, 10);
+
+		return api_json_wrong(rq, resource, name,
+				      "[duration_needs_unit number _ _] needs a unit, as in "
+				      "%lldd, %lldh or %llds",
+				      n, n, n);
+	}
 	set_message_code(rq, schema, said);
 	if (json_is_null(said) && json_is_array(by_default) && json_array_size(by_default) == 0)
 		return api_json_refuse(rq, resource, name, "missing_field",

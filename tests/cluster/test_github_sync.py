@@ -190,7 +190,7 @@ def test_sync_counts_as_verification_of_its_users(app):
                                    "INSERT INTO issuer_sign_in (issuer_id, client_id, scopes, subject_claim, renewal) "
                                    "SELECT id, 'x', 'openid', 'sub', true FROM i RETURNING issuer_id")
     listed = app.cluster.query("SELECT login FROM accounts_unverified() JOIN account ON id = account_id")
-    app.cluster.query("DELETE FROM issuer WHERE id = %s", other)
+    app.cluster.query("DELETE FROM issuer_sign_in WHERE issuer_id = %s", other)
     assert (local,) in listed and (app.world.a,) not in listed
 
 
