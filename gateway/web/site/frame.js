@@ -234,6 +234,12 @@ function accountMenu({user, organizations}) {
 }
 
 /** @param {Session} state */
+function maintenanceBanner({maintenance}) {
+	return maintenance !== null &&
+		el("p", {class: "notice closed", role: "status"}, t.maintenance, " ", el("bdi", null, maintenance));
+}
+
+/** @param {Session} state */
 function header(state) {
 	const words = location.pathname === "/search" ? (new URLSearchParams(location.search).get("q") ?? "") : "";
 	return el(
@@ -285,7 +291,7 @@ function drawFrame(title) {
 export function staticPage(title, draw) {
 	const {top, main} = drawFrame(title);
 	fill(top, header(/** @type {Session} */ ({})));
-	session.then(state => fill(top, header(state))).catch(() => null);
+	session.then(state => fill(top, maintenanceBanner(state), header(state))).catch(() => null);
 	return loadInto(main, draw);
 }
 
@@ -308,9 +314,7 @@ export async function page(title, draw) {
 		const readOnly = (await translate(state.read_only_reason)) ?? state.read_only;
 		fill(
 			top,
-			state.maintenance !== null
-				? el("p", {class: "notice closed", role: "status"}, t.maintenance, " ", el("bdi", null, state.maintenance))
-				: state.read_only !== null && el("p", {class: "notice", role: "status"}, readOnly || t.readOnly),
+			maintenanceBanner(state) || state.read_only !== null && el("p", {class: "notice", role: "status"}, readOnly || t.readOnly),
 			header(state),
 		);
 		document.documentElement.classList.toggle("read-only", state.read_only !== null);

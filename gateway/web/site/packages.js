@@ -279,8 +279,8 @@ async function dashboardPage(state, login, header) {
 		steps,
 		audits && card(texts.auditor, [
 			el("p", {class: "quiet"}, texts.auditorWhy),
-			el("nav", {class: "places", "aria-label": texts.auditor},
-				Object.entries(texts.auditorPages).map(([path, text]) => el("a", {href: `/admin/${path}`}, text))),
+			el("div", {class: "line"},
+				Object.entries(texts.auditorPages).map(([path, text]) => el("a", {class: "button", href: `/admin/${path}`}, text))),
 		]),
 		newcomer && !steps && !empty && !audits && firstPush(login, login),
 		sections,

@@ -243,7 +243,8 @@ page(`${t.settings} · ${full}`, async state => {
 	const auditing = state.user.auditor && about.viewer.role !== "admin";
 	return [
 		await packageHeader(here, "settings", about),
-		!allowed && [auditing ? notice("", s.auditing) : notice("warning", reason), cardOf("why")],
+		!allowed && (auditing ? notice("", s.auditing) : notice("warning", reason)),
+		!allowed && el("div", {class: "settings"}, cardOf("why")),
 		sections(!allowed),
 	];
 }).then(() => document.getElementById(location.hash.slice(1))?.scrollIntoView());

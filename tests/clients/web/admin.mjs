@@ -211,7 +211,7 @@ await tests({
 				await page.click("text=Edit or rename");
 				await page.fill("#repo-name", "website");
 				await submitAndLoad(page);
-				await page.click(".danger-zone button");
+				await page.click("button:text('Delete repository')");
 				await page.fill("#confirm", "website");
 				await submitAndLoad(page);
 				assert.deepEqual(await page.locator("tbody .name").allInnerTexts(), ["api"]);

@@ -11,6 +11,8 @@ async function submitPassword(page, name) {
 }
 
 async function endMaintenance(page) {
+	await go(page, "/docs/");
+	assert.match(await words(page, ".notice"), /down for maintenance/);
 	await go(page, "/");
 	assert.match(await words(page), /down for maintenance\s+Back at <b>noon/);
 	assert.deepEqual(await layoutFaults(page), []);
