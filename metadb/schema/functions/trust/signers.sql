@@ -36,10 +36,11 @@ CREATE OR REPLACE FUNCTION signer_effective(p_signer signer) RETURNS jsonb LANGU
 		coalesce(p_signer.document -> 'source', '{}') || p_signer.default_source))
 $$;
 
--- `sha256` identifies the key or the trusted root.
+-- `sha256` identifies the key or the trusted root. A key is hashed as cosign writes its file, however it was pasted.
 CREATE OR REPLACE FUNCTION signer_json(p_signer signer) RETURNS jsonb LANGUAGE sql STABLE AS $$
 	SELECT p_signer.document || jsonb_build_object('name', p_signer.name,
-		'sha256', encode(sha256(convert_to(coalesce(p_signer.document ->> 'public_key',
+		'sha256', encode(sha256(convert_to(coalesce(
+			regexp_replace((p_signer.document ->> 'public_key') || E'\n', '\s*\n\s*', E'\n', 'g'),
 			p_signer.document ->> 'trusted_root'), 'UTF8')), 'hex'),
 		'updated_at', to_char(p_signer.updated_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS"Z"'))
 		|| jsonb_strip_nulls(jsonb_build_object('default_source', p_signer.default_source))
