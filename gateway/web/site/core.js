@@ -1,6 +1,6 @@
 // Helpers for all pages: DOM construction, API requests, the clipboard, tables, and time and size formatting.
 // It also exports the other shared modules and the shared texts (t), so that pages import only this file.
-import {showDialog} from "./forms";
+import {readableError, showDialog, textWithPlace} from "./forms";
 import {live} from "./frame";
 import {redraw} from "./redraw";
 import {t} from "../text/core";
@@ -37,6 +37,7 @@ export function el(name, attributes, ...children) {
 		else if (value !== false && value !== null && value !== undefined)
 			made.setAttribute(key, value === true ? "" : value);
 	}
+	if (made instanceof HTMLFormElement) made.noValidate = true; // see checkFields()
 	made.append(...toNodes(children));
 	return made;
 }
@@ -181,7 +182,7 @@ export function withParams(text, params = {}, values = {}) {
 export async function translate(message) {
 	const {message_code: code, message_params: params} = message ?? {};
 	if (code && code in t.messages) return withParams(t.messages[code], params);
-	if (!code || language === "en") return undefined;
+	if (!code || (language === "en" && !("field" in /** @type {object} */ (message)))) return undefined;
 	const all = await import("./errors.js").catch(() => null);
 	return all?.messages[code] && withParams(all.messages[code], params, all.values);
 }
@@ -191,12 +192,9 @@ export async function errorFromResponse(answer, body) {
 	/** @type {FieldError[]} */
 	const errors = body?.errors ?? [];
 	for (const one of errors) one.text = await translate(one);
-	const details = errors
-		.filter(one => one.message && one.message !== body.message)
-		.map(one => `${one.field}: ${one.message}`)
-		.join("; ");
+	const details = errors.filter(one => one.field && one.code !== "custom").map(textWithPlace).join(" ");
 	const wait = Number(answer.headers.get("Retry-After"));
-	const text = (await translate(body)) || details || body?.message || `${answer.status} ${answer.statusText}`;
+	const text = details || (await translate(body)) || body?.message || t.badResponse(answer.status);
 	const error = new ApiError(
 		answer.status === 429 && wait > 0 ? text.replace(/[^。]$/, "$&. ") + t.retryIn(Math.ceil(wait / 60)) : text,
 		answer.status,
@@ -219,6 +217,7 @@ const CHANGES_NOTHING = /^(effect|dry-runs?|markdown|session)\b|\/preview$|[?&]d
 export async function api(path, options = {}) {
 	const {method = "GET", body, headers} = options;
 	let answer,
+		text,
 		data = null;
 	try {
 		answer = await fetch(
@@ -227,10 +226,10 @@ export async function api(path, options = {}) {
 				? {method, headers}
 				: {method, body: JSON.stringify(body), headers: {...headers, "Content-Type": "application/json"}},
 		);
-		const text = await answer.text();
+		text = await answer.text();
 		data = text === "" ? null : JSON.parse(text);
 	} catch {
-		if (!answer) throw new ApiError(t.offline, 0);
+		if (!answer || (answer.ok && text === undefined)) throw new ApiError(t.offline, 0);
 	}
 	if (answer.status === 401 && !options.anonymous && (await session).user !== null) {
 		await signInAgain();
@@ -459,6 +458,8 @@ export async function whileBusy(button, work) {
 	button.setAttribute("aria-busy", "true");
 	try {
 		return await work();
+	} catch (error) {
+		throw readableError(error);
 	} finally {
 		button.removeAttribute("aria-busy");
 	}
@@ -473,19 +474,18 @@ export async function loadInto(place, load) {
 	try {
 		fill(place, await load());
 	} catch (error) {
-		const failed = /** @type {ApiError} */ (error);
+		const failed = readableError(error);
 		fill(
 			place,
 			el(
 				"div",
 				{class: "failed", role: "alert"},
-				el("p", null, failed.message ?? String(error)),
+				el("p", null, failed.message),
 				failed.signOn
 					? el("a", {class: "button main", href: signOnAddress(failed.signOn)}, t.signIn)
 					: el("button", {type: "button", click: () => loadInto(place, load)}, t.tryAgain),
 			),
 		);
-		if (!(error instanceof ApiError)) console.error(error);
 	}
 	place.removeAttribute("aria-busy");
 }

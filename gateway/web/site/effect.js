@@ -146,7 +146,7 @@ export function changeDialog(title, content, action, change, options = {}) {
 		if (target === typed) return;
 		edits++;
 		show(null, texts.review);
-		if (!target.matches(TEXT_FIELD) && form.checkValidity()) review();
+		if (!target.matches(TEXT_FIELD) && form.matches(":valid")) review();
 	});
 	const reviewFirst = (/** @type {Event} */ event) => {
 		if (reviewed !== null) return;
@@ -159,7 +159,7 @@ export function changeDialog(title, content, action, change, options = {}) {
 	button.addEventListener("click", (/** @type {MouseEvent} */ event) => event.detail > 1 && event.preventDefault());
 
 	show(null, texts.review);
-	if (!form.querySelector(TEXT_FIELD) && form.checkValidity()) review(request => options.effect ?? loadEffect(request, call));
+	if (!form.querySelector(TEXT_FIELD) && form.matches(":valid")) review(request => options.effect ?? loadEffect(request, call));
 	return result;
 }
 

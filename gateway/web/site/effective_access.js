@@ -1,5 +1,5 @@
 // The list of who can access which package, as a page with filters or as a part of another page.
-import {ago, api, el, fill, loadInto, t, table} from "./core.js";
+import {ago, api, el, fill, loadInto, onSubmit, t, table} from "./core.js";
 import {columnsOf, exportButton} from "./csv";
 import {reasonText} from "./reason";
 import {texts} from "../text/effective_access";
@@ -92,9 +92,21 @@ export function accessReview(place, call = api) {
 	const inputs = fields.map(([name, label]) =>
 		el("input", {name, value: filters[name], size: "12", maxlength: "300", placeholder: label, "aria-label": label}),
 	);
+	const form = el("form", {role: "search", class: "tools"}, inputs, el("button", {type: "submit"}, texts.filter)),
+		wrong = el("p", {class: "wrong", role: "alert"});
+	const apply = async () => {
+		const query = new URLSearchParams(inputs.map(({name, value}) => [name, value])),
+			// The list shows a team by its name, but the API takes its slug.
+			[, prefix = "", name] = /^([\w.-]+\/)?(.*)$/.exec(query.get("team") ?? "") ?? [],
+			owner = prefix.slice(0, -1) || place.split("/")[1];
+		if (name && owner) query.set("team", prefix + (await (await import("./organization.js")).teamSlug(name, owner)));
+		await call(`${place}/effective-access?${query}&per_page=1&after=`); // so that an error appears at its field
+		location.search = String(query);
+	};
 	return [
 		el("p", {class: "quiet"}, texts.about),
-		el("form", {role: "search", class: "tools"}, inputs, el("button", {type: "submit"}, texts.filter)),
+		onSubmit(form, wrong, apply),
+		wrong,
 		accessList(`${place}/effective-access`, filters, call),
 	];
 }

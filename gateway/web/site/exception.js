@@ -5,6 +5,9 @@ import {texts} from "../text/exception";
 
 /** @typedef {Api.PolicyException} Exception */
 
+/** One advisory of any database, such as CVE-2021-44228, GHSA-jfh8-c2jp-5v3q or RHSA-2021:5128. */
+const ADVISORY = /^(CVE-\d{4}-\d+|GHSA(-[a-z\d]{4}){3}|(?!CVE|GHSA)[a-z][\w.-]*-\d[\w.:-]*)$/i;
+
 /** The value of a datetime-local field. @param {string | null} [time] */
 function localTime(time) {
 	if (!time) return "";
@@ -22,11 +25,11 @@ function exceptionFields(old, withPackages) {
 		until = el("input", {id: "exception-until", type: "datetime-local", max: "9999-12-30T00:00", value: localTime(old.until)}),
 		reason = el("input", {id: "exception-reason", required: true, maxlength: "500", value: old.reason});
 	const read = () => {
-		const name = subject.value.trim(),
+		const name = subject.value.replace(/\p{Dash}/gu, "-"),
 			isDigest = /^sha\d+:/.test(name),
 			globs = splitList(packages.value);
 		if (isDigest && !/^(sha256:[\da-f]{64}|sha512:[\da-f]{128})$/.test(name)) throw fieldError(subject.id, texts.shortDigest);
-		if (reason.value.trim() === "") throw fieldError(reason.id, t.fieldErrors.missing_field);
+		if (!isDigest && name !== old.vulnerability && !ADVISORY.test(name)) throw fieldError(subject.id, texts.oneId);
 		const edited = until.value !== until.defaultValue;
 		if (edited && until.value !== "" && new Date(until.value).getTime() <= Date.now()) throw fieldError(until.id, texts.past);
 		return /** @type {Exception} */ ({
@@ -35,7 +38,7 @@ function exceptionFields(old, withPackages) {
 			digest: isDigest ? name : undefined,
 			packages: globs.length > 0 ? globs : undefined,
 			until: !edited ? old.until : until.value === "" ? undefined : new Date(until.value).toISOString().replace(".000", ""),
-			reason: reason.value.trim(),
+			reason: reason.value,
 		});
 	};
 	const content = [

@@ -77,21 +77,54 @@ function controlAt(form, path) {
 	return controlOf(form, name) ?? controlOf(form, name.replace(/^[\w.]+\.(?=\w)/, ""));
 }
 
-/** Says where a translated error belongs, if no control shows it. @param {string} path @param {string} [code] */
-function placeOf(path, code = "") {
-	const [, list, index] = /(\w+)\[(\d+)\]/.exec(path) ?? [];
-	if (list) return t.listItem(list, Number(index) + 1);
-	return /^(value|too_many)_/.test(code) ? `${path}: ` : ""; // the other texts name their subject
+/** The text of an error that is shown at its field. @param {FieldError} error */
+function textAtField({code, message, text}) {
+	const general = t.fieldErrors[code] ?? t.fieldErrors.invalid;
+	if (code === "local") return message ?? "";
+	return text ?? (message && code !== "missing_field" ? t.fieldDetail(general.slice(0, -1), message) : general);
 }
+
+/** The text of an error that no field shows. It says in words where the error is. @param {FieldError} error */
+export function textWithPlace(error) {
+	const path = error.field ?? "",
+		[, list, index] = /(\w+)\[(\d+)\]/.exec(path) ?? [],
+		item = list ? t.listItem(list.replaceAll("_", " "), Number(index) + 1) : "",
+		name = /\w*$/.exec(path)?.[0].replaceAll("_", " ");
+	if (error.code === "local") return textAtField(error);
+	const namesSubject = error.text && !/^(value|too_many)_/.test(error.message_code ?? "");
+	return item + (name && !namesSubject ? t.aboutField(name, textAtField(error)) : textAtField(error));
+}
+
+/**
+ * Replaces an exception, such as a failed import, with an error that users can act on.
+ * @param {any} error @returns {ApiError}
+ */
+export function readableError(error) {
+	if (!(error instanceof Error) || error.name === "Error") return error;
+	console.error(error);
+	return new ApiError(t.unexpected, 0);
+}
+
+// A failure that no code handles is shown here, so a button needs no catch(). An empty message means "canceled".
+addEventListener("unhandledrejection", event => {
+	const {message} = readableError(event.reason),
+		inDialog = [...document.querySelectorAll("dialog[open] > form > .wrong")].at(-1);
+	event.preventDefault();
+	if (!message) return;
+	if (!inDialog) return showToast(message);
+	fill(inDialog, message);
+	inDialog.scrollIntoView({block: "nearest"});
+});
 
 /** @param {HTMLInputElement} control @param {Child} text */
 function markInvalid(control, text) {
 	const message = el("p", {class: "wrong at-field", role: "alert", id: `${control.id || control.name}-error`}, text);
+	control.closest("details")?.setAttribute("open", "");
 	control.setAttribute("aria-invalid", "true");
 	control.setAttribute("aria-errormessage", message.id);
 	const holder = control.closest(".field, fieldset:not(.settings)");
 	if (holder) holder.append(message);
-	else (control.closest("label, .line") ?? control).after(message);
+	else (control.closest("label, .line, form.tools, form.filters") ?? control).after(message);
 }
 
 /** Opens in a new tab, so that the form keeps its input. @param {string} section */
@@ -116,26 +149,66 @@ export function clearErrors(form) {
  */
 export function showErrors(form, error, texts = {}) {
 	clearErrors(form);
+	error = readableError(error);
 	const byStatus = Object.keys(texts).find(key => key.endsWith(`.${error.status}`));
 	const errors = byStatus ? [{field: byStatus.split(".")[0], code: String(error.status)}] : (error.errors ?? []);
 	const help = () => (error.section ? helpLink(error.section) : null);
 	const rest = errors.length > 0 ? [] : [error.message];
-	for (const {field: name = "", code, message, message_code, text: translated} of /** @type {FieldError[]} */ (errors)) {
-		const control = name === "" ? null : controlAt(form, name);
-		const hasRemedy = message_code === "name_retired" || message_code?.startsWith("pattern_has_");
-		const own = hasRemedy ? undefined : (texts[`${name}.${code}`] ?? texts[name]);
-		const general = t.fieldErrors[code] ?? t.fieldErrors.invalid;
-		const detail = message && code !== "missing_field" ? t.fieldDetail(general.slice(0, -1), message) : general;
-		let text = code === "local" ? (message ?? "") : (translated ?? detail);
-		if (own && code !== "local") text = typeof own === "string" ? own : own(control?.value.trim() ?? "");
-		if (control) markInvalid(control, [text, help()]);
-		else if (own || code === "local") rest.push(text);
-		else if (translated) rest.push(placeOf(name, message_code) + translated);
-		else rest.push(code === "custom" ? error.message : `${name}: ${message ?? text}`);
+	for (const one of /** @type {FieldError[]} */ (errors)) {
+		const {field: name = "", code, message_code} = one,
+			control = name === "" ? null : controlAt(form, name);
+		const hasRemedy = code === "local" || message_code === "name_retired" || message_code?.startsWith("pattern_has_");
+		const own = hasRemedy ? undefined : (texts[`${name}.${code}`] ?? texts[name]),
+			text = typeof own === "function" ? own(control?.value.trim() ?? "") : own;
+		if (control) markInvalid(control, [text ?? textAtField(one), help()]);
+		else rest.push(text ?? (code === "custom" ? error.message : textWithPlace(one)));
 	}
 	/** @type {HTMLElement | null} */ (form.querySelector("[aria-invalid]"))?.focus();
 	return rest.join("") && [rest.join(" "), help()];
 }
+
+/** What the browser finds wrong with a value, in the page's language. @param {HTMLInputElement} control */
+function validityText({validity, type, title, min, max, minLength}) {
+	if (validity.valueMissing) return t.fieldErrors.missing_field;
+	if (validity.tooShort) return t.atLeastCharacters(minLength);
+	if (type === "number" && validity.rangeUnderflow) return t.atLeast(min);
+	if (type === "number" && validity.rangeOverflow) return t.atMost(max);
+	return (validity.patternMismatch && title) || t.fieldTypes[type] || t.fieldErrors.invalid;
+}
+
+/** The fields that the user has typed in. Other fields keep their stored value exactly. */
+const edited = new WeakSet();
+addEventListener("input", ({target}) => edited.add(/** @type {Element} */ (target)), {capture: true});
+
+/**
+ * Trims the edited fields, except passwords and those with data-verbatim, and shows an error at each field that
+ * violates its attributes. Returns whether all are valid.
+ * @param {HTMLFormElement} form
+ */
+export function checkFields(form) {
+	/** @type {NodeListOf<HTMLInputElement>} */
+	const texts = form.querySelectorAll(":is(input, textarea):read-write:not([type=password], [data-verbatim])");
+	for (const control of texts) {
+		if (!edited.has(control) || control.value === control.value.trim()) continue;
+		control.value = control.value.trim();
+		control.dispatchEvent(new Event("input", {bubbles: true}));
+	}
+	clearErrors(form);
+	/** @type {HTMLInputElement[]} */
+	const invalid = [...form.querySelectorAll(/** @type {"input"} */ (":is(input, select, textarea):invalid"))];
+	for (const control of invalid)
+		if (control.type !== "radio" || control === invalid.find(one => one.name === control.name))
+			markInvalid(control, validityText(control));
+	invalid[0]?.focus();
+	return invalid.length === 0;
+}
+
+// This runs before any form's own listener. el() turns off the browser's check, whose messages are in its own language.
+addEventListener("submit", event => {
+	if (checkFields(/** @type {HTMLFormElement} */ (event.target))) return;
+	event.preventDefault();
+	event.stopPropagation();
+}, {capture: true});
 
 /** For catch(): an empty list with the reason, so that the page still draws its filters. @param {ApiError} error */
 export function emptyIfInvalid(error) {
@@ -151,7 +224,6 @@ export function onSubmit(form, wrong, work, texts) {
 	form.addEventListener("submit", event => {
 		event.preventDefault();
 		fill(wrong);
-		clearErrors(form);
 		const button = /** @type {HTMLButtonElement} */ (event.submitter ?? form.querySelector("[type=submit]"));
 		whileBusy(button, work).catch(error => {
 			fill(wrong, showErrors(form, error, texts) || null);
@@ -200,6 +272,8 @@ export function showDialog(title, content, action, work, options = {}) {
 		const wrong = el("p", {class: "wrong", role: "alert"}),
 			id = `dialog-${++dialogs}`;
 		let dirty = false;
+		// These actions wait for the dialog, and would wait forever if it is canceled.
+		let waiting = [...document.querySelectorAll("button[aria-busy]")];
 		const endGuard = guardUnsaved(() => dirty);
 		const cancel = async () => {
 			if (dirty) await confirmDialog(t.discardTitle, t.discardWhy, t.discard, async () => null);
@@ -221,6 +295,7 @@ export function showDialog(title, content, action, work, options = {}) {
 		const submit = async () => {
 			const result = await work();
 			endGuard();
+			waiting = [];
 			resolve(result);
 			dialog.close();
 		};
@@ -237,6 +312,7 @@ export function showDialog(title, content, action, work, options = {}) {
 				close: () => {
 					endGuard();
 					dialog.remove();
+					for (const button of waiting) button.removeAttribute("aria-busy");
 					options.cancelled?.();
 				},
 			},

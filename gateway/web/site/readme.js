@@ -21,7 +21,7 @@ async function loadReadme(path) {
 
 /** Resolves when the text is saved. @param {string} path @param {Api.Readme | null} base @param {string | null} source */
 function showEditor(path, base, source) {
-	const input = el("textarea", {id: "readme-text", rows: "18", dir: "auto", spellcheck: "false"}, base && textOf(base));
+	const input = el("textarea", {id: "readme-text", rows: "18", dir: "auto", "data-verbatim": true, spellcheck: "false"}, base && textOf(base));
 	const editor = field(readme.content, input, readme.hint),
 		preview = el("div", {class: "preview", hidden: true, tabindex: "0"}),
 		conflict = el("div");

@@ -1,6 +1,6 @@
 // The dialog that creates or edits a remote. It is loaded on demand.
 import {
-	api, ApiError, choice, el, field, fieldError, fill, formatDuration, normalizeDuration, notice, sendChange,
+	api, ApiError, checkFields, choice, el, field, fieldError, fill, formatDuration, normalizeDuration, notice, sendChange,
 	session, showDialog, showErrors, splitList, t, whileBusy,
 } from "./core.js";
 import {teamSlug} from "./organization";
@@ -120,8 +120,7 @@ function connectionTest(read, send, refusedWhy) {
 	};
 	const click = () => {
 		const {form} = button;
-		if (!form.reportValidity()) return;
-		showErrors(form, new ApiError("", 0)); // clears the errors of an earlier attempt
+		if (!checkFields(form)) return;
 		whileBusy(button, run).catch(error => fill(result, el("p", {class: "wrong"}, showErrors(form, error, ERRORS))));
 	};
 	const button = el("button", {type: "button", click}, texts.test);

@@ -2,6 +2,8 @@
 import {api, changeDialog, el, field, fieldError, icon, showDialog, showToast, splitList, t, table} from "./core.js";
 import {texts} from "../text/signers";
 
+const NAME = "[a-z\\d][a-z\\d._\\-]*"; // the name is a part of the URL, where ".." would not reach the server
+
 /** The fields of a keyless signer's source, and a function that reads them. @param {Record<string, string[]>} stored */
 function sourceFields(stored) {
 	const inputs = Object.entries(texts.source).map(([list, [label, why]]) => {
@@ -28,7 +30,7 @@ async function editSigner(path, taken, old) {
 	const stored = old ?? {};
 	const input = (/** @type {string} */ id) => el("input", {id, required: true, spellcheck: "false", autocapitalize: "none", value: stored[id]});
 	const area = (/** @type {string} */ id, /** @type {string | undefined} */ text) => el("textarea", {id, required: true, rows: "6", spellcheck: "false"}, text);
-	const name = Object.assign(input("name"), {readOnly: old !== undefined}),
+	const name = Object.assign(input("name"), {readOnly: old !== undefined, pattern: NAME, title: texts.nameRule}),
 		key = area("public_key", stored.public_key),
 		issuer = input("issuer"),
 		identity = input("identity"),

@@ -2,8 +2,8 @@
 // token.
 import {clientChoice, clientSetup, loginCommand} from "./commands";
 import {
-	ago, api, ApiError, command, copyButton, el, fill, icon, keep, showDialog, showInfo, showToast, splitList, t, table,
-	whileBusy,
+	ago, api, command, copyButton, el, fieldError, fill, icon, keep, onSubmit, showDialog, showInfo, showToast,
+	splitList, t, table,
 } from "./core.js";
 
 /**
@@ -128,9 +128,9 @@ export function radioGroup(legend, name, choices, now) {
 
 /** acme/web or acme: what the token is limited to. @param {string} text */
 function limitsOf(text) {
-	return splitList(text).map(place => {
-		const [, namespace, name] = /** @type {RegExpExecArray} */ (/^([^/]+)\/?(.*)$/.exec(place));
-		return {namespace, package: name === "" ? null : name};
+	return splitList(text.toLowerCase()).map(place => {
+		const [namespace, ...name] = place.replace(/^([^/]+)\/\*?$/, "$1").split("/");
+		return {namespace, package: name.length > 0 ? name.join("/") : null};
 	});
 }
 
@@ -140,9 +140,10 @@ export function tokenRequestOf(form) {
 		date = String(form.get("date")),
 		may = String(form.get("may"));
 	const end = form.get("ends") === "date" ? new Date(`${date}T23:59:59`) : new Date(Date.now() + days * DAY);
-	if (Number.isNaN(end.getTime()) && form.get("ends") !== "never") throw new ApiError(t.chooseDate, 0);
+	if (Number.isNaN(end.getTime()) && form.get("ends") !== "never") throw fieldError("date", t.chooseDate);
+	if (end.getFullYear() > 9000) throw fieldError("date", t.dateTooLate);
 	const limits = form.get("where") === "only" ? limitsOf(String(form.get("places"))) : [];
-	if (form.get("where") === "only" && limits.length === 0) throw new ApiError(t.choosePlaces, 0);
+	if (form.get("where") === "only" && limits.length === 0) throw fieldError("places", t.choosePlaces);
 	return {
 		note: String(form.get("note")).trim(),
 		scopes: may === "scopes" ? form.getAll("scope") : RIGHTS[may],
@@ -197,17 +198,19 @@ function newToken({path, others}, done, asked = new URLSearchParams()) {
 	const date = el("input", {
 		type: "date",
 		name: "date",
+		"data-field": "expires_at",
 		"aria-label": t.end,
-		focus: () => {
+		input: () => {
 			date.closest("fieldset").querySelector("[value=date]").checked = true;
 		},
 	});
 	const places = el("input", {
 		name: "places",
+		"data-field": "limits",
 		placeholder: "acme/web acme",
 		"aria-label": t.where,
 		spellcheck: "false",
-		focus: () => {
+		input: () => {
 			places.closest("fieldset").querySelector("[value=only]").checked = true;
 		},
 	});
@@ -225,16 +228,7 @@ function newToken({path, others}, done, asked = new URLSearchParams()) {
 	);
 	const form = el(
 		"form",
-		{
-			class: "questions box",
-			submit: (/** @type {Event} */ event) => {
-				event.preventDefault();
-				fill(wrong);
-				whileBusy(button, async () =>
-					done((await api(path, {method: "POST", body: tokenRequestOf(new FormData(form))})).data),
-				).catch(error => fill(wrong, error.message));
-			},
-		},
+		{class: "questions box"},
 		el(
 			"div",
 			{class: "field"},
@@ -303,9 +297,9 @@ function newToken({path, others}, done, asked = new URLSearchParams()) {
 		);
 	};
 	form.addEventListener("input", describe);
-	form.addEventListener("focusin", describe);
 	describe();
-	return el("section", {class: "new"}, el("h2", null, t.newToken), form);
+	const create = async () => done((await api(path, {method: "POST", body: tokenRequestOf(new FormData(form))})).data);
+	return el("section", {class: "new"}, el("h2", null, t.newToken), onSubmit(form, wrong, create));
 }
 
 /**

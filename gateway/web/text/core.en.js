@@ -44,6 +44,8 @@ export const t = {
 	],
 	offline: "Could not reach the registry.",
 	applyFilter: "The filter has changed. Press Enter to apply it, and then export the list.",
+	badResponse: (/** @type {number} */ status) => `The registry or a proxy returned HTTP ${status}. Try again later.`,
+	unexpected: "The page could not complete this action. Reload it and try again.",
 	tryAgain: "Try again",
 	retryIn: (/** @type {number} */ minutes) => `Try again in ${plural(minutes, "minute", "minutes")}`,
 	saved: "Saved",
@@ -60,7 +62,20 @@ export const t = {
 	passwordOf: (/** @type {string} */ login) => `Password for ${login}`,
 
 	// forms and components
-	listItem: (/** @type {string} */ list, /** @type {number} */ n) => `${list} ${n}: `,
+	listItem: (/** @type {string} */ list, /** @type {number} */ n) =>
+		`${{rules: "Rule", exceptions: "Exception", workflows: "Workflow"}[list] ?? `In the ${list}, item`} ${n}: `,
+	aboutField: (/** @type {string} */ name, /** @type {string} */ text) =>
+		text.replace(/^This (value|field)/, `The value for “${name}”`),
+	atLeastCharacters: (/** @type {number} */ n) => `Enter at least ${n} characters.`,
+	atLeast: (/** @type {string} */ n) => `Enter a number that is ${n} or more.`,
+	atMost: (/** @type {string} */ n) => `Enter a number that is ${n} or less.`,
+	fieldTypes: words({
+		url: "Enter a URL that begins with https://.",
+		email: "Enter an address such as name@example.org.",
+		number: "Enter a whole number.",
+		date: "Enter a valid date.",
+		"datetime-local": "Enter a valid date and time.",
+	}),
 	fieldDetail: (/** @type {string} */ fault, /** @type {string} */ why) =>
 		/^(is|has|must|cannot|does|contains) /.test(why) ? `This value ${why}` : `${fault}: ${why}`,
 	fieldErrors: words({
@@ -282,6 +297,7 @@ export const t = {
 	only: "Restrict to: ",
 	onlyAt: "Restricted to ",
 	chooseDate: "Choose an expiration date.",
+	dateTooLate: "Choose an earlier date, or select Never.",
 	choosePlaces: "Enter at least one package (such as acme/web) or owner (such as acme).",
 	sentence: (/** @type {string} */ may, /** @type {string} */ where, /** @type {string} */ end) =>
 		`Permissions: ${may}. Applies to: ${where}. Expiration: ${end}.`,

@@ -44,6 +44,8 @@ export const t = {
 	],
 	offline: "镜像仓库没有响应。",
 	applyFilter: "筛选条件已更改。请先按 Enter 键应用，再导出列表。",
+	badResponse: (/** @type {number} */ status) => `镜像仓库或代理返回了 HTTP ${status}，请稍后重试。`,
+	unexpected: "页面无法完成此操作。请刷新后重试。",
 	tryAgain: "重试",
 	retryIn: (/** @type {number} */ minutes) => `请在 ${minutes} 分钟后重试`,
 	saved: "已保存",
@@ -62,6 +64,17 @@ export const t = {
 	// forms and components
 	listItem: (/** @type {string} */ list, /** @type {number} */ n) =>
 		`第 ${n} ${{rules: "条规则", exceptions: "个例外", workflows: "个工作流"}[list] ?? "项"}：`,
+	aboutField: (/** @type {string} */ name, /** @type {string} */ text) => `“${name}”：${text}`,
+	atLeastCharacters: (/** @type {number} */ n) => `请输入至少 ${n} 个字符。`,
+	atLeast: (/** @type {string} */ n) => `请输入不小于 ${n} 的数字。`,
+	atMost: (/** @type {string} */ n) => `请输入不大于 ${n} 的数字。`,
+	fieldTypes: words({
+		url: "请输入以 https:// 开头的 URL。",
+		email: "请输入 name@example.org 这样的邮箱地址。",
+		number: "请输入整数。",
+		date: "请输入有效的日期。",
+		"datetime-local": "请输入有效的日期和时间。",
+	}),
 	fieldDetail: (/** @type {string} */ fault, /** @type {string} */ why) => `${fault}: ${why}`,
 	fieldErrors: words({missing_field: "此项为必填项。", already_exists: "此值已被使用。", invalid: "此值无效。"}),
 	// By message_code, without loading errors.js
@@ -265,6 +278,7 @@ export const t = {
 	only: "仅限：",
 	onlyAt: "仅限 ",
 	chooseDate: "请选择到期日期。",
+	dateTooLate: "请选择更早的日期，或设为不过期。",
 	choosePlaces: "请至少填写一个软件包（如 acme/web）或一个所有者（如 acme）。",
 	sentence: (/** @type {string} */ may, /** @type {string} */ where, /** @type {string} */ end) =>
 		`权限：${may}；范围：${where}；到期：${end}。`,

@@ -5,6 +5,7 @@ export const texts = {
 	apply: "Apply",
 	subject: "Vulnerability or digest",
 	subjectWhy: "Enter a vulnerability ID, such as CVE-2021-44228, to ignore it in every version. Enter a digest to exempt one version from all rules.",
+	oneId: "Enter one vulnerability ID, such as CVE-2021-44228, or one digest. Each needs its own exception.",
 	shortDigest: "Enter the complete digest.",
 	packagesWhy: "Patterns such as prod/*, separated by commas. Leave empty for all packages.",
 	reason: "Reason",

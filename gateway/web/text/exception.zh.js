@@ -5,6 +5,7 @@ export const texts = {
 	apply: "应用",
 	subject: "漏洞或摘要",
 	subjectWhy: "填写漏洞（例如 CVE-2021-44228）时，策略在所有版本中忽略它。填写摘要时，该版本不受任何规则限制。",
+	oneId: "请输入一个漏洞编号（例如 CVE-2021-44228）或一个摘要。每项需要单独的例外。",
 	shortDigest: "请输入完整的摘要。",
 	packagesWhy: "通配符，例如 prod/*，用逗号分隔。留空表示所有软件包。",
 	reason: "原因",

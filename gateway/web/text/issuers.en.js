@@ -1,5 +1,11 @@
 // The English texts of site/issuers.js.
 
+/** @param {string} why the exception's text, which differs between browsers */
+function invalidJson(why) {
+	const at = /line (\d+) column (\d+)/.exec(why);
+	return `not valid JSON${at ? ` (line ${at[1]}, column ${at[2]})` : ""}. Check the brackets, commas and quotes.`;
+}
+
 export const i = {
 	issuer: "Issuer",
 	issuersWhy: "OpenID Connect (OIDC) identity providers let users sign in and let CI jobs authenticate.",
@@ -13,7 +19,7 @@ export const i = {
 	rules: "Rules for CI jobs and pods",
 	rulesWhy:
 		"A JSON array of rules that map CI jobs to repositories, or pods to robots. The first matching rule applies. Without rules, all CI jobs are rejected.",
-	rulesWrong: (/** @type {string} */ why) => `The rules are not valid JSON: ${why}`,
+	rulesWrong: (/** @type {string} */ why) => `The rules are ${invalidJson(why)}`,
 	changed: "Not saved: this provider has changed since you opened the page. Copy your changes, and reload the page.",
 	ruleCount: (/** @type {number} */ n) => (n === 1 ? "1 rule" : `${n} rules`),
 	hidden: (/** @type {number} */ rule, /** @type {number} */ by) => `Rule ${rule} is hidden by rule ${by}.`,
@@ -67,7 +73,7 @@ export const i = {
 	keys: "Signing keys (JWKS)",
 	keysWhy: "The output of kubectl get --raw /openid/v1/jwks. If this is empty, Packhouse fetches the keys from the issuer URL.",
 	namespacesRule: "Enter lowercase namespaces, separated by commas or spaces. * is a wildcard.",
-	keysWrong: (/** @type {string} */ why) => `The keys are not valid JSON: ${why}`,
+	keysWrong: (/** @type {string} */ why) => `The keys are ${invalidJson(why)}`,
 	robot: "Robot",
 	namespaces: "Namespaces (* matches any text)",
 	setUpCi: "Set up CI",

@@ -8,6 +8,7 @@ export const texts = {
 	edit: "Edit",
 	editTitle: "Edit signer",
 	editWhy: "All signatures are verified again, and the old results apply until then. To revoke a signer immediately, remove it from the policy.",
+	nameRule: "Use lowercase letters, digits, periods, hyphens and underscores, and begin with a letter or digit.",
 	types: words({key: "Public key", keyless: "Keyless identity"}),
 	publicKey: "Public key",
 	publicKeyWhy: "The contents of cosign.pub.",

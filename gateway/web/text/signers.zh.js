@@ -8,6 +8,7 @@ export const texts = {
 	edit: "编辑",
 	editTitle: "编辑签名者",
 	editWhy: "所有签名将重新验证，在此之前沿用旧结果。如需立即撤销签名者，请将其从策略中移除。",
+	nameRule: "请使用小写字母、数字、句点、连字符或下划线，并以字母或数字开头。",
 	types: words({key: "公钥", keyless: "无密钥身份"}),
 	publicKey: "公钥",
 	publicKeyWhy: "cosign.pub 的内容。",

@@ -138,7 +138,7 @@ await tests({
 				await page.waitForURL(/page=1$/);
 				await page.waitForSelector("tbody tr");
 				await go(page, "/security?owner=nobody");
-				assert.match(await words(page), /owner: must be the login/);
+				assert.match(await words(page), /“owner” must be the login/);
 			},
 			{login: member, refused: response => response.status() === 422},
 		);

@@ -161,7 +161,7 @@ await tests({
 			async page => {
 				await go(page, `${SETTINGS}/packages`);
 				await page.click("input[value=private]");
-				await page.waitForSelector("text=must be one of package_visibilities");
+				await page.waitForSelector("text=visibility of new packages must be");
 				assert.equal(await page.isChecked("input[value=private]"), true);
 				await page.selectOption("[aria-label='Default package visibility']", "internal");
 				await page.waitForSelector("text=Saved");
