@@ -424,9 +424,16 @@ COMMAND("webhook set TARGET ID [--url URL] [--event EVENT]… [--secret-file FIL
 	"$ webhook set acme 3 --active off")
 COMMAND("webhook ping TARGET ID", "sends a test event to a webhook", webhook_ping,
 	"$ webhook ping acme 3")
-COMMAND("webhook deliveries TARGET ID [-L|--limit COUNT]",
-	"lists a webhook's deliveries, newest first", webhook_deliveries,
-	"$ webhook deliveries acme 3 --limit 5")
+COMMAND("webhook deliveries TARGET ID [--status STATUS] [--event EVENT] [--guid GUID] "
+	"[-L|--limit COUNT]",
+	"lists a webhook's delivery attempts, newest first", webhook_deliveries,
+	"--status success, failure or pending\n"
+	"--event only deliveries of this event, such as package or ping\n"
+	"--guid only the attempts of the message with this X-GitHub-Delivery header\n"
+	"$ webhook deliveries acme 3 --status failure --limit 5")
+COMMAND("webhook redeliver TARGET ID DELIVERY",
+	"sends a delivery's message again; if that succeeds, its retries end",
+	webhook_redeliver, "$ webhook redeliver acme 3 17")
 COMMAND("webhook delete TARGET ID [--dry-run]", "deletes a webhook", webhook_remove,
 	"$ webhook delete acme 3")
 

@@ -100,16 +100,14 @@ int await_hook_ping(struct metadb *db, const struct actor *who, int64_t id, cons
 				      who, id, url, audited));
 }
 
-int await_hook_deliveries(struct metadb *db, struct arena *a, int64_t id, int64_t before,
-			  int64_t most, json_t **out)
+int await_hook_deliveries(struct metadb *db, struct arena *a, int64_t id,
+			  const struct hook_log_query *q, json_t **out)
 {
 	return await_db_objects(
 		db, a,
 		DB_READ("SELECT hook_delivery_json(d, false) AS \":json\", d.id AS _id "
-			"FROM (SELECT * FROM hook_delivery w "
-			"WHERE w.hook_id = $1 AND w.id < $2 "
-			"ORDER BY w.id DESC LIMIT $3) d ORDER BY d.id DESC",
-			id, before, most),
+			"FROM hook_log_page($1, $2, $3, $4, $5, $6) d ORDER BY d.id DESC",
+			id, q->before, q->most, q->status, q->event, q->guid),
 		out);
 }
 
@@ -120,8 +118,9 @@ int await_hook_delivery(struct metadb *db, struct arena *a, int64_t id, int64_t 
 			     DB_READ("SELECT jsonb_set(hook_delivery_json(d, true), "
 				     "'{request,payload}', hook_payload(h, d.payload, $3, "
 				     "NOT token_counts($4, h.account_id))::jsonb)::text "
-				     "FROM hook h JOIN hook_delivery d ON d.hook_id = h.id "
-				     "WHERE h.id = $1 AND d.id = $2",
+				     "FROM hook h, hook_log($1) l, "
+				     "hook_log_entry(l.id, l.delivery_id) d "
+				     "WHERE h.id = $1 AND l.id = $2",
 				     id, delivery, viewer->account_id, db_id(viewer->token_id)),
 			     json);
 }

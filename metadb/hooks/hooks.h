@@ -51,9 +51,14 @@ int await_hook_delete(struct metadb *db, const struct actor *who, int64_t id) MU
 int await_hook_ping(struct metadb *db, const struct actor *who, int64_t id, const char *url,
 		    bool audited) MUST_CHECK;
 
-/* Returns the deliveries with IDs (`_id`) below `before`, newest first. */
-int await_hook_deliveries(struct metadb *db, struct arena *a, int64_t id, int64_t before,
-			  int64_t most, json_t **out) MUST_CHECK;
+struct hook_log_query {
+	int64_t before, most;
+	const char *status, *event, *guid; /* the API's filters; NULL: any */
+};
+
+/* Returns the log's entries with IDs (`_id`) below `before`, newest first. */
+int await_hook_deliveries(struct metadb *db, struct arena *a, int64_t id,
+			  const struct hook_log_query *q, json_t **out) MUST_CHECK;
 /*
  * Returns one delivery with its request and response, as `viewer` may see it, or ERR_NOT_FOUND.
  */

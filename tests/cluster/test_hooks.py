@@ -16,6 +16,7 @@ from harness.mock import Mock, body_of
 from harness.people import OWNER_SCOPES, Person, enroll, invalid, refused
 from harness.registry import INDEX, MANIFEST, descriptor, digest_of, ok, random_bytes
 from harness.run import run, wait_for
+from test_apply import new_client  # noqa: F401
 
 SHARES_CLUSTER = "small"
 SECRET = "a long random word"
@@ -113,6 +114,30 @@ def test_push_is_delivered_once(cluster, owner, org):
     assert receiver.wait(4)[0]["X-GitHub-Delivery"] == newest["guid"]
     ok(owner.ask("DELETE", path), 204)
     receiver.close()
+
+
+def test_log_keeps_each_attempt_and_is_filtered(cluster, owner, org, client):
+    with contextlib.closing(Receiver()) as receiver:
+        receiver.status = 503
+        wanted = {"config": {"url": receiver.url, "format": "harbor"}}
+        hook = str(ok(owner.ask("POST", f"orgs/{org}/hooks", wanted), 201).json()["id"])
+        log = f"orgs/{org}/hooks/{hook}/deliveries"
+        owner.registry().push_image(f"{org}/retried", "v1", [b"layer"])
+        first = wait_for("no attempt is logged", lambda: owner.get(f"{log}?status=failure"))[-1]
+        cluster.query("UPDATE hook_delivery SET next_at = now() WHERE hook_id = %s", int(hook))
+        cluster.query("UPDATE hook SET rests_until = now(), look_at = now() WHERE id = %s", int(hook))
+        wait_for("no retry is logged", lambda: len(owner.get(f"{log}?guid={first['guid']}")) > 1)
+        assert owner.get(f"{log}/{first['id']}")["attempts"] == 1
+        [retry] = owner.get(f"{log}?status=pending")
+        assert retry["id"] > first["id"] and retry["next_attempt_at"] and not retry["redelivery"]
+        assert owner.get(f"{log}?event=ping") == []
+        assert owner.ask("GET", f"{log}?event=%ff&guid=%00").status_code < 500
+        assert owner.ask("GET", f"{log}?event=%ff").status_code < 500
+        invalid(owner.ask("GET", f"{log}?status=failed"), "status", "invalid")
+        client("webhook", "redeliver", org, hook, str(first["id"]))
+        assert " redelivery " in client("webhook", "deliveries", org, hook, "--guid", first["guid"])
+        assert " 503 " not in client("webhook", "deliveries", org, hook, "--status", "success")
+        ok(owner.ask("DELETE", f"orgs/{org}/hooks/{hook}"), 204)
 
 
 def test_webhook_api_is_compatible_with_github_clients(owner, org):

@@ -769,6 +769,69 @@ H_TEST(webhooks_follow_a_new_public_url)
 	arena_free(a);
 }
 
+static int64_t await_logged(const char *status, const char *condition)
+{
+	struct arena *a = arena_new();
+	int64_t n = await_h_int(arena_printf(
+		a,
+		"SELECT count(*) FROM hook h, hook_log_page(h.id, 1e18::bigint, 5000, %s, "
+		"NULL, NULL) e WHERE %s",
+		status, condition));
+
+	arena_free(a);
+	return n;
+}
+
+static void await_redeliver_first(void)
+{
+	assert_int_equal(await_hook_redeliver(h_db, &owner, await_h_int("SELECT id FROM hook"),
+					      await_h_int("SELECT min(id) FROM hook_delivery")),
+			 0);
+}
+
+H_TEST(log_keeps_attempts_and_a_redelivery_ends_the_retries)
+{
+	struct arena *a = arena_new();
+	struct hook_message m, again;
+
+	await_h_sql("DELETE FROM hook");
+	await_hook(&(struct hook_place){owner.account_id, 0}, "https://log.test/", "package",
+		   HOOK_GITHUB);
+	await_push("app", "{logged}", "logged");
+	await_read();
+	for (int status = 400; status <= 401; status++) {
+		assert_true(await_next(a, &m));
+		await_respond(&m, status);
+		await_time_passes();
+	}
+	assert_int_equal(await_logged("'failure'", "e.status = 399 + e.tries"), 2);
+	assert_int_equal(await_logged("NULL", "e.status = 400 AND e.next_at IS NULL AND e.id = "
+					      "(SELECT id FROM hook_delivery)"),
+			 1);
+	for (int status = 400; status >= 200; status -= 200) {
+		assert_int_equal(await_logged("'pending'", "e.status = 401"), 1);
+		await_redeliver_first();
+		await_time_passes();
+		assert_true(await_next(a, &again)); /* although the retry is due too */
+		assert_true(again.id != m.id);
+		await_respond(&again, status);
+	}
+	await_time_passes();
+	assert_false(await_next(a, &again));
+	assert_int_equal(await_logged("'failure'", "e.next_at IS NULL"), 3);
+	assert_int_equal(await_logged("'success'", "e.redelivery"), 1);
+
+	assert_int_equal(await_h_int("SELECT count(hook_sent(d.id, 503, 1, '{}', repeat('x', "
+				     "3000))) FROM hook_delivery d, generate_series(1, 1010) "
+				     "WHERE NOT d.redelivery"),
+			 1010);
+	assert_int_equal(await_h_int("SELECT count(*) FROM hook_attempt"), 1000);
+	assert_int_equal(await_h_int("SELECT max(length(answer)) FROM hook_attempt"), 2000);
+	await_h_sql("DELETE FROM hook");
+	assert_int_equal(await_h_int("SELECT count(*) FROM hook_attempt"), 0);
+	arena_free(a);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -797,6 +860,7 @@ int main(void)
 		cmocka_unit_test(heartbeat_stops_while_no_webhook_can_report_problems),
 		cmocka_unit_test(retry_after_lengthens_the_back_off_within_a_limit),
 		cmocka_unit_test(webhooks_follow_a_new_public_url),
+		cmocka_unit_test(log_keeps_attempts_and_a_redelivery_ends_the_retries),
 	};
 
 	return cmocka_run_group_tests(tests, h_setup, h_teardown);

@@ -1,4 +1,5 @@
 /* `packhouse webhook`. */
+#include <string.h>
 #include <unistd.h>
 
 #include "deploy/client/effect.h"
@@ -34,13 +35,16 @@ static const char *as_last_delivery(const json_t *id)
 {
 	json_t *recent =
 		try_get(format("%s/%s/deliveries?per_page=100", hooks_path(), as_text(id)));
-	json_t *one;
+	json_t *one, *last = NULL;
 	size_t i;
 
+	/* A message that has waited is sent after newer ones. */
 	json_array_foreach(recent, i, one)
-		if (!equal(string_at(one, "status"), "pending"))
-			return text_at(one, "status");
-	return i > 0 ? "pending" : "";
+		if (!equal(string_at(one, "status"), "pending") &&
+		    (last == NULL ||
+		     strcmp(text_at(one, "delivered_at"), text_at(last, "delivered_at")) > 0))
+			last = one;
+	return last != NULL ? text_at(last, "status") : i > 0 ? "pending" : "";
 }
 
 void webhook_list(void)
@@ -169,13 +173,33 @@ void webhook_ping(void)
 		    is_service_hook(hook) ? "delivered" : "queued", operand(1));
 }
 
+static const char *as_attempt(const json_t *delivery)
+{
+	return json_is_true(member(delivery, "redelivery")) ? "redelivery"
+							    : text_at(delivery, "attempts");
+}
+
 void webhook_deliveries(void)
 {
-	show_list(get_all(format("%s/deliveries", hook_path())),
+	const char *path = format("%s/deliveries", hook_path());
+
+	path = with_query(path, "status", option("--status"));
+	path = with_query(path, "event", option("--event"));
+	show_list(get_all(with_query(path, "guid", option("--guid"))),
 		  COLUMNS(COLUMN("ID", "id"), COLUMN("TIME", "delivered_at"),
 			  COLUMN("EVENT", "event"), COLUMN("ACTION", "action"),
-			  COLUMN("CODE", "status_code"), COLUMN("STATUS", "status"),
+			  {"ATTEMPT", "", as_attempt}, COLUMN("CODE", "status_code"),
+			  COLUMN("STATUS", "status"), COLUMN("NEXT ATTEMPT", "next_attempt_at"),
 			  COLUMN("ERROR", "error")));
+}
+
+void webhook_redeliver(void)
+{
+	const char *path = format("%s/deliveries/%s", hook_path(), encoded(operand(2)));
+
+	depends_on(path, format("the delivery %s of the webhook %s", operand(2), operand(1)));
+	show_result(request("POST", format("%s/attempts", path), NULL),
+		    "queued a redelivery of %s", operand(2));
 }
 
 void webhook_remove(void)

@@ -481,6 +481,7 @@ int api_hook_ping(struct request *rq)
 
 int api_hook_deliveries(struct request *rq)
 {
+	struct hook_log_query q;
 	struct api_after page;
 	struct subject s;
 	json_t *rows, *last;
@@ -490,9 +491,17 @@ int api_hook_deliveries(struct request *rq)
 		status = api_after_read(rq, &page);
 	if (status != 0)
 		return status;
-	rc = await_hook_deliveries(rq->worker->metadb, rq->arena, s.id,
-				   page.cursor.id != 0 ? page.cursor.id : INT64_MAX, page.size,
-				   &rows);
+	q = (struct hook_log_query){
+		.before = page.cursor.id != 0 ? page.cursor.id : INT64_MAX,
+		.most = page.size,
+		.status = request_query(rq, "status"),
+		.event = request_query(rq, "event"),
+		.guid = request_query(rq, "guid"),
+	};
+	if (q.status != NULL && strcmp(q.status, "success") != 0 &&
+	    strcmp(q.status, "failure") != 0 && strcmp(q.status, "pending") != 0)
+		return api_json_invalid(rq, "HookDelivery", "status", "invalid");
+	rc = await_hook_deliveries(rq->worker->metadb, rq->arena, s.id, &q, &rows);
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing webhook deliveries");
 	/* Only a full page has a successor. */

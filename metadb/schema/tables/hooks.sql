@@ -56,12 +56,29 @@ CREATE TABLE hook_delivery (
 	duration_ms integer,
 	status integer,
 	answer_headers text,
-	answer text
+	answer text,
+	attempt_id bigint			-- the last attempt's ID in the log; NULL: `id`, as for the first
 ) WITH (autovacuum_vacuum_threshold = 1000, autovacuum_vacuum_scale_factor = 0);
 CREATE INDEX hook_delivery_log ON hook_delivery (hook_id, id);
 CREATE INDEX hook_delivery_due ON hook_delivery (hook_id, package_id, id) WHERE next_at IS NOT NULL;
 CREATE INDEX hook_delivery_next ON hook_delivery (hook_id, id) WHERE next_at IS NOT NULL;
 CREATE INDEX hook_delivery_old ON hook_delivery (created_at);
+CREATE INDEX hook_delivery_attempt ON hook_delivery (hook_id, (coalesce(attempt_id, id)));
+
+-- The attempts before a message's last one, with the columns of hook_delivery. hook_archive_attempt() limits them.
+CREATE TABLE hook_attempt (
+	hook_id bigint,
+	id bigint,				-- in the log; from the sequence of hook_delivery
+	delivery_id bigint NOT NULL REFERENCES hook_delivery ON DELETE CASCADE,
+	tries integer NOT NULL,
+	sent_at timestamptz NOT NULL,
+	duration_ms integer,
+	status integer,
+	answer_headers text,
+	answer text,
+	PRIMARY KEY (hook_id, id)
+) WITH (autovacuum_vacuum_threshold = 1000, autovacuum_vacuum_scale_factor = 0);
+CREATE INDEX hook_attempt_delivery ON hook_attempt (delivery_id);
 
 -- Payload bytes in hook_delivery for each owner (0: the registry). Deleted messages stay counted until hook_log_trim().
 CREATE TABLE hook_log_size (

@@ -142,6 +142,10 @@ BEGIN
 			AND (h.active OR w.package_id IS NULL) HAVING count(*) > 0), 'infinity')
 		WHERE l.id = h.id;
 	END LOOP;
+	IF d.sent_at IS NOT NULL THEN	-- a redelivery precedes the retry that it may make unnecessary
+		d := coalesce((SELECT w FROM hook_delivery w WHERE w.hook_id = h.id AND w.package_id IS NULL
+			AND w.next_at <= now() AND w.guid = d.guid AND w.sent_at IS NULL ORDER BY w.id LIMIT 1), d);
+	END IF;
 	UPDATE hook l SET claimed_until = now() + interval '2 minutes', look_at = now() + interval '2 minutes'
 	WHERE l.id = h.id;
 	UPDATE hook_delivery w SET tries = w.tries + 1 WHERE w.id = d.id;
@@ -152,6 +156,30 @@ BEGIN
 		coalesce(h.package_id, h.account_id, 0), h.answers, h.service, coalesce(h.language, 'en'), h.origin
 	INTO id, hook_id, guid, event, payload, url, secret, format, form, insecure, target_type, target_id,
 		answers, service, language, origin;
+END $$;
+
+-- Moves the previous attempt of a message to hook_attempt, and returns the ID for the new one. A webhook keeps 1,000 such
+-- attempts, with shortened responses.
+CREATE OR REPLACE FUNCTION hook_archive_attempt(d hook_delivery) RETURNS bigint LANGUAGE plpgsql AS $$
+BEGIN
+	INSERT INTO hook_attempt (hook_id, id, delivery_id, tries, sent_at, duration_ms, status, answer_headers, answer)
+	VALUES (d.hook_id, coalesce(d.attempt_id, d.id), d.id, d.tries - 1, d.sent_at, d.duration_ms, d.status,
+		CASE WHEN octet_length(d.answer_headers) <= 2000 THEN d.answer_headers END, left(d.answer, 2000));
+	DELETE FROM hook_attempt a WHERE a.hook_id = d.hook_id AND a.id = ANY (ARRAY(SELECT o.id FROM hook_attempt o
+		WHERE o.hook_id = d.hook_id AND o.id <= (SELECT l.id FROM hook_attempt l WHERE l.hook_id = d.hook_id
+			ORDER BY l.id DESC OFFSET 1000 LIMIT 1) FOR UPDATE SKIP LOCKED));
+	RETURN nextval(pg_get_serial_sequence('hook_delivery', 'id'));
+END $$;
+
+-- Ends the retries of a message whose redelivery has arrived. A message that was never attempted stays queued, because
+-- it must still follow the earlier ones about its package.
+CREATE OR REPLACE FUNCTION hook_cancel_retries(p_redelivery hook_delivery) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+	UPDATE hook_delivery w SET next_at = NULL WHERE w.hook_id = p_redelivery.hook_id AND w.next_at IS NOT NULL
+	AND w.guid = p_redelivery.guid AND w.sent_at IS NOT NULL;
+	-- Otherwise the message would count as abandoned, and be sent again.
+	UPDATE hook_problem t SET delivery_id = p_redelivery.id WHERE t.hook_id = p_redelivery.hook_id
+	AND (SELECT w.guid = p_redelivery.guid FROM hook_delivery w WHERE w.id = t.delivery_id);
 END $$;
 
 -- Records the result of an attempt. The webhook backs off if its receiver is unreachable or busy, and after any three
@@ -173,13 +201,19 @@ BEGIN	-- lock the webhook first, as claims and deletions do
 	FOR NO KEY UPDATE;
 	SELECT * INTO d FROM hook_delivery w WHERE w.id = which FOR UPDATE;
 	pause := retry_delay('10 seconds', d.tries - 1, CASE WHEN away THEN interval '5 minutes' ELSE '1 hour' END);
+	IF d.sent_at IS NOT NULL THEN
+		d.attempt_id := hook_archive_attempt(d);
+	END IF;
 	UPDATE hook_delivery w SET sent_at = now(), status = its_status, duration_ms = took, answer_headers = headers,
-		answer = body, next_at = CASE WHEN arrived OR h.service = 'heartbeat'
+		answer = body, attempt_id = d.attempt_id, next_at = CASE WHEN arrived OR h.service = 'heartbeat'
 			OR ((d.redelivery OR d.event = 'ping') AND (h.service IS NULL OR its_status <> 429))
 			OR d.created_at < now() - interval '1 day'
 			OR (NOT away AND d.tries >= CASE its_status WHEN 500 THEN 10 ELSE 4 END)
 			THEN NULL ELSE now() + pause END
 	WHERE w.id = which;
+	IF arrived AND d.redelivery THEN
+		PERFORM hook_cancel_retries(d);
+	END IF;
 	IF NOT arrived AND (away OR h.failures >= 2) THEN
 		rest := retry_delay('10 seconds', h.failures, '5 minutes');
 	ELSIF h.service IS NOT NULL THEN	-- DingTalk and WeCom allow 20 messages a minute, and Slack one a second

@@ -160,6 +160,44 @@ CREATE OR REPLACE FUNCTION hook_delivery_subject(p_payload jsonb) RETURNS jsonb 
 	FROM coalesce(p_payload -> 'package', p_payload -> 'registry_package') p
 $$;
 
+-- A webhook's log has an entry for each attempt, and for each message that awaits its first.
+CREATE OR REPLACE FUNCTION hook_log(p_hook bigint)
+RETURNS TABLE (id bigint, delivery_id bigint, status integer, next_at timestamptz) LANGUAGE sql STABLE AS $$
+	SELECT coalesce(d.attempt_id, d.id), d.id, d.status, d.next_at FROM hook_delivery d WHERE d.hook_id = p_hook
+	UNION ALL SELECT a.id, a.delivery_id, a.status, NULL FROM hook_attempt a WHERE a.hook_id = p_hook
+$$;
+
+-- An entry of hook_log() as a row of hook_delivery.
+CREATE OR REPLACE FUNCTION hook_log_entry(p_id bigint, p_delivery bigint) RETURNS hook_delivery
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+	d hook_delivery := (SELECT w FROM hook_delivery w WHERE w.id = p_delivery);
+BEGIN
+	IF p_id <> coalesce(d.attempt_id, d.id) THEN
+		SELECT a.tries, a.sent_at, a.duration_ms, a.status, a.answer_headers, a.answer, NULL
+		INTO d.tries, d.sent_at, d.duration_ms, d.status, d.answer_headers, d.answer, d.next_at
+		FROM hook_attempt a WHERE a.hook_id = d.hook_id AND a.id = p_id;
+	ELSIF d.next_at IS NOT NULL THEN
+		d.next_at := greatest(d.next_at, (SELECT h.rests_until FROM hook h WHERE h.id = d.hook_id));
+	END IF;
+	d.id := p_id;
+	RETURN d;
+END $$;
+
+-- The newest entries with an ID below p_before. A filter that is NULL matches all.
+CREATE OR REPLACE FUNCTION hook_log_page(p_hook bigint, p_before bigint, p_most bigint, p_status text, p_event text,
+	p_guid text) RETURNS SETOF hook_delivery LANGUAGE plpgsql STABLE
+SET enable_sort = off SET enable_bitmapscan = off AS $$
+BEGIN
+	RETURN QUERY SELECT e.* FROM (SELECT l.id, l.delivery_id FROM hook_log(p_hook) l WHERE l.id < p_before
+		AND CASE p_status WHEN 'success' THEN l.status / 100 = 2 WHEN 'failure' THEN l.status / 100 <> 2
+			WHEN 'pending' THEN l.next_at IS NOT NULL ELSE true END
+		AND (coalesce(p_event, p_guid) IS NULL OR (SELECT d.event = coalesce(p_event, d.event)
+			AND d.guid::text = coalesce(lower(p_guid), d.guid::text)
+			FROM hook_delivery d WHERE d.id = l.delivery_id))
+		ORDER BY l.id DESC LIMIT p_most) page, hook_log_entry(page.id, page.delivery_id) e;
+END $$;
+
 -- Formats a delivery as GitHub does. `whole` adds the request and the response.
 CREATE OR REPLACE FUNCTION hook_delivery_json(d hook_delivery, whole boolean) RETURNS jsonb LANGUAGE sql STABLE AS $$
 	SELECT jsonb_build_object('id', d.id, 'guid', d.guid,
@@ -186,7 +224,7 @@ CREATE OR REPLACE FUNCTION hook_delivery_json(d hook_delivery, whole boolean) RE
 		FROM '^(?:error|rate limit) in a ([0-9]{3}) response') END AS integer) original_status
 $$;
 
--- Queues a message again with the same guid. Returns false if there is no such message.
+-- Queues the message of a log entry again with the same guid. Returns false if there is no such entry.
 CREATE OR REPLACE FUNCTION hook_redeliver(who actor, its_hook bigint, which bigint)
 RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
@@ -196,7 +234,7 @@ DECLARE
 BEGIN
 	INSERT INTO hook_delivery (hook_id, guid, package_id, event, action, payload, redelivery)
 	SELECT d.hook_id, d.guid, NULL, d.event, d.action, d.payload, true FROM hook_delivery d
-	WHERE d.id = which AND d.hook_id = its_hook
+	WHERE d.id = (SELECT l.delivery_id FROM hook_log(its_hook) l WHERE l.id = which)
 	RETURNING octet_length(payload), jsonb_build_object('delivery', which, 'event', event) INTO bytes, message;
 	IF NOT FOUND THEN
 		RETURN false;

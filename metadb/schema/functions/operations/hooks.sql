@@ -259,8 +259,8 @@ BEGIN
 			LIMIT 2000) l) = 2000 THEN
 		oldest := (SELECT w.id FROM hook_delivery w WHERE w.hook_id = h.id AND w.next_at IS NOT NULL
 			ORDER BY w.id DESC OFFSET 1999 LIMIT 1);
-		UPDATE hook_delivery w SET next_at = NULL, status = 0,
-			answer = 'not sent: 2,000 newer deliveries are waiting'
+		UPDATE hook_delivery w SET next_at = NULL, status = coalesce(w.status, 0),
+			answer = coalesce(w.answer, 'not sent: 2,000 newer deliveries are waiting')
 		WHERE w.id IN (SELECT l.id FROM hook_delivery l WHERE l.hook_id = h.id AND l.id <= oldest
 			AND l.next_at IS NOT NULL AND (l.event <> 'problem' OR l.redelivery) FOR UPDATE SKIP LOCKED);
 	END IF;

@@ -31,7 +31,7 @@ LANGUAGE sql IMMUTABLE AS $$
 	('start', '
 		account(unlinked_verified_at)
 		account_identity(created_at last_used_at verified_at limit_from groups_unknown_since)
-		hold_cluster(renewed_at) hook_delivery(created_at sent_at) instance(dead_at)
+		hold_cluster(renewed_at) hook_attempt(sent_at) hook_delivery(created_at sent_at) instance(dead_at)
 		issuer_sign_in(subjects_since) last_backup(made_at complete_at) backup_without_recipient(made_at)
 		manifest(deleted_at deferred_at untagged_at)
 		node(key_since)
