@@ -1,12 +1,24 @@
 // The webhook list, delivery log and edit form, shared by all webhook pages.
-import {ago, api, badge, changeDialog, count, el, icon, session, showDialog, showToast, t, table, whileBusy} from "./core.js";
-import {firstPageNote} from "./paging";
+import {
+	ago, api, badge, changeDialog, choice, count, el, emptyIfInvalid, icon, pager, redrawSoon, session, showDialog,
+	showToast, t, table, whileBusy,
+} from "./core.js";
 import {texts} from "../text/hook";
 
 /** @typedef {{id: number, active: boolean, disabled: boolean, events: string[], config: Record<string, string>}} Hook */
 /** @typedef {typeof api} Call the function that sends API requests */
 
-const chosen = new URLSearchParams(location.search).get("hook");
+const asked = new URLSearchParams(location.search),
+	chosen = asked.get("hook");
+
+/** The log's filters and cursor in the URL, with some replaced. @param {Record<string, string>} changes */
+function logQuery(changes) {
+	const values = ["status", "event", "guid", "after"].map(name => [name, changes[name] ?? asked.get(name) ?? ""]);
+	return new URLSearchParams(values.filter(([, value]) => value !== ""));
+}
+
+/** The log's first page, unless `changes` has a cursor. @param {Record<string, string>} changes */
+const logAddress = changes => `?${new URLSearchParams([["hook", chosen ?? ""], ...logQuery({after: "", ...changes})])}`;
 
 /**
  * Loads all webhooks of an owner (a path below /api/v3), or the one that the URL names.
@@ -21,12 +33,15 @@ export async function loadHooks(place, call = api) {
 			if (!found) return {...hook, closed: true};
 			/** @type {Api.HookDelivery[]} */
 			const recent = found.data;
+			// A message that has waited is sent after newer ones.
+			recent.sort((one, other) => other.delivered_at.localeCompare(one.delivered_at));
 			return {...hook, last: recent.find(one => one.status !== "pending") ?? recent[0]};
 		};
 		return {hooks: await Promise.all((await call(`${place}/hooks?per_page=100`)).data.map(withResult))};
 	}
 	const own = `${place}/hooks/${encodeURIComponent(chosen)}`;
-	const [hook, told] = await Promise.all([call(own), call(`${own}/deliveries?after=&per_page=50`)]);
+	const log = call(`${own}/deliveries?per_page=50&${logQuery({})}`).catch(emptyIfInvalid),
+		[hook, told] = await Promise.all([call(own), log]);
 	return {hook: hook.data, told};
 }
 
@@ -46,16 +61,6 @@ function isService(format) {
 function describeEvents({events, config}) {
 	if (config.format === "heartbeat") return texts.formats.heartbeat;
 	return Object.entries(EVENTS).flatMap(([event, text]) => (subscribes(events, event) ? text : [])).join(", ");
-}
-
-/** Waits up to 15 seconds for the result of a test message. @param {string} place @param {Hook} hook @param {Call} call */
-async function waitForPing(place, hook, call) {
-	for (let attempt = 0; attempt < 15 && isService(hook.config.format); attempt++) {
-		await new Promise(resolve => setTimeout(resolve, 1000));
-		/** @type {{data: Api.HookDelivery[]}} */
-		const {data} = await call(`${place}/hooks/${hook.id}/deliveries?after=&per_page=10`).catch(() => ({data: []}));
-		if (data.find(one => one.event === "ping")?.status !== "pending") return;
-	}
 }
 
 /** @param {string} id @param {[string, string | undefined][]} options @param {string} [current] */
@@ -149,7 +154,7 @@ function edit(place, old, call) {
 						...(secret.value !== "" && {secret: secret.value}),
 					},
 				},
-			}).then(saved => (old ? saved : waitForPing(place, saved.data, call).then(() => saved))),
+			}),
 	);
 }
 
@@ -165,6 +170,18 @@ function reason(delivery) {
 	return delivery?.error && el("p", {class: "reason"}, el("bdi", null, delivery.error));
 }
 
+/**
+ * When a failed delivery is retried. The page follows the attempts that are due.
+ * @param {Api.HookDelivery} delivery @param {Hook} hook
+ */
+function nextAttempt({status, event, redelivery, next_attempt_at: next}, {active, disabled}) {
+	if (next === null) return null;
+	if (disabled || !(active || redelivery || event === "ping")) return el("span", {class: "detail"}, texts.paused);
+	redrawSoon();
+	const time = ago(new Date(Math.max(Date.parse(next), Date.now())).toISOString(), "long", texts.withinMinute);
+	return status !== "pending" && el("span", {class: "detail"}, texts.nextRetry, time);
+}
+
 /** @param {Hook & {last?: Api.HookDelivery, closed?: true}} hook `closed`: an auditor cannot open it */
 function row(hook) {
 	return el(
@@ -177,7 +194,7 @@ function row(hook) {
 			el("span", {class: "about"}, describeEvents(hook)),
 			reason(hook.last),
 		),
-		el("td", null, hook.last && [result(hook.last), " ", ago(hook.last.delivered_at, "short")]),
+		el("td", null, hook.last && [result(hook.last), " ", ago(hook.last.delivered_at, "short"), nextAttempt(hook.last, hook)]),
 		el("td", null, !hook.active && el("span", {class: "soon"}, hook.disabled ? texts.disabled : texts.off)),
 	);
 }
@@ -190,16 +207,21 @@ function row(hook) {
 function showDelivery(path, message, call) {
 	const part = (/** @type {string} */ title, /** @type {string} */ text) =>
 		text !== "" && el("div", null, el("h3", null, title), el("pre", {tabindex: "0"}, text));
+	const attempts = {status: "", event: "", guid: message.guid};
 	showDialog(
 		`${message.event} · ${message.status}`,
-		[part(texts.answer, message.response.payload), part(texts.sent, JSON.stringify(message.request.payload, null, 2))],
+		[
+			el("p", null, el("code", null, message.guid), " ", el("a", {href: logAddress(attempts)}, texts.allAttempts)),
+			part(texts.answer, message.response.payload),
+			part(texts.sent, JSON.stringify(message.request.payload, null, 2)),
+		],
 		texts.again,
 		() => call(`${path}/attempts`, {method: "POST"}),
 	);
 }
 
-/** @param {string} own @param {Api.HookDelivery} message @param {Call} call */
-function deliveryRow(own, message, call) {
+/** @param {string} own @param {Hook} hook @param {Api.HookDelivery} message @param {Call} call */
+function deliveryRow(own, hook, message, call) {
 	const path = `${own}/deliveries/${message.id}`;
 	const open = el(
 		"button",
@@ -217,23 +239,45 @@ function deliveryRow(own, message, call) {
 		"tr",
 		null,
 		el("td", {class: "time"}, ago(message.delivered_at, "short")),
-		el("td", null, message.action === "published" ? message.event : (message.action ?? message.event)),
+		el(
+			"td",
+			null,
+			message.action === "published" ? message.event : (message.action ?? message.event),
+			message.redelivery && [" ", badge(texts.redelivery)],
+			message.attempts > 1 && [" ", badge(texts.attempt(message.attempts))],
+		),
 		el("td", {class: "wide"}, el("bdi", null, [message.package, message.tag].filter(Boolean).join(":")), reason(message)),
-		el("td", null, result(message)),
+		el("td", null, result(message), nextAttempt(message, hook)),
 		el("td", {class: "number"}, message.status !== "pending" && `${count(Math.round(message.duration * 1000))}\u00a0ms`),
 		el("td", {class: "act"}, open),
 	);
 }
 
-/** @param {string} place @param {Hook} hook @param {{data: Api.HookDelivery[], next: string | null}} told @param {boolean} mayChange @param {Call} call */
+function logFilters() {
+	/** @param {string} name @param {string} label @param {[string, string][]} choices */
+	const menu = (name, label, choices) =>
+		choice(label, choices, asked.get(name) ?? "", value => location.assign(logAddress({[name]: value})));
+	const events = [...Object.keys(EVENTS), "registry_package", "ping"];
+	return el(
+		"div",
+		{class: "filters"},
+		menu("status", texts.result, [["", texts.anyResult], ...Object.entries(texts.results)]),
+		menu("event", texts.event, [["", texts.anyEvent], ...events.map(one => /** @type {[string, string]} */ ([one, one]))]),
+		asked.has("guid") && [el("code", null, asked.get("guid")), el("a", {href: logAddress({guid: ""})}, texts.allMessages)],
+	);
+}
+
+/**
+ * @param {string} place @param {Hook} hook @param {boolean} mayChange @param {Call} call
+ * @param {{data: Api.HookDelivery[], next: string | null, invalid?: HTMLElement}} told
+ */
 function hookDetails(place, hook, told, mayChange, call) {
 	const own = `${place}/hooks/${hook.id}`;
 	const ping = el(
 		"button",
 		{
 			type: "button",
-			click: () =>
-				whileBusy(ping, () => call(`${own}/pings`, {method: "POST"}).then(() => waitForPing(place, hook, call))).catch(error => showToast(error.message)),
+			click: () => whileBusy(ping, () => call(`${own}/pings`, {method: "POST"})).catch(error => showToast(error.message)),
 		},
 		texts.ping,
 	);
@@ -246,13 +290,14 @@ function hookDetails(place, hook, told, mayChange, call) {
 		el("p", {class: "lead"}, el("bdi", null, hook.config.url)),
 		el("p", {class: "quiet"}, describeEvents(hook), !hook.active && ` · ${hook.disabled ? texts.disabled : texts.off}`),
 		hook.disabled && el("p", null, texts.disabledWhy),
+		logFilters(),
 		told.data.length > 0
 			? table(
 					[texts.when, texts.event, texts.subject, texts.answer, [texts.duration, "number"], ""],
-					told.data.map(message => deliveryRow(own, message, call)),
+					told.data.map(message => deliveryRow(own, hook, message, call)),
 				)
-			: el("p", {class: "quiet"}, texts.nothingTold),
-		firstPageNote(told),
+			: (told.invalid ?? el("p", {class: "quiet"}, logQuery({}).size > 0 ? texts.noMatch : texts.nothingTold)),
+		pager(asked.has("after") ? logAddress({}) : null, told.next && logAddress({after: told.next})),
 		mayChange &&
 			el(
 				"p",

@@ -353,10 +353,7 @@ await tests({
 				await page.click("dialog button[type=submit]");
 				await page.waitForURL(/hook=\d+$/);
 				await settled(page);
-				while (!/Connection failed/.test(await words(page))) {
-					await page.reload();
-					await settled(page);
-				}
+				await page.waitForSelector("tbody >> text=Connection failed"); // the page updates itself
 				await page.click("tbody button");
 				await page.waitForSelector("dialog >> text=is a private address");
 				await page.keyboard.press("Escape");
@@ -372,7 +369,7 @@ await tests({
 				assert.ok(await page.isHidden("#secret"));
 				await Promise.all([redrawn(page), page.click("dialog button[type=submit]")]);
 				await Promise.all([redrawn(page), page.click("text=Send ping")]);
-				await settled(page);
+				await page.waitForSelector("tbody >> text=Connection failed");
 				assert.match(await words(page), /\/\*{8}.*is a private address/s);
 				await page.click("text=Delete webhook");
 				await page.click("dialog button[type=submit]");
