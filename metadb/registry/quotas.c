@@ -221,6 +221,14 @@ int await_quota_set(struct metadb *db, const struct actor *who, int64_t account_
 					  q->warn, q->versions));
 }
 
+int await_quota_full_packages(struct metadb *db, struct arena *a, int64_t account_id,
+			      const char **json)
+{
+	return await_db_text(
+		db, a, DB_READ("SELECT to_json(quota_full_packages($1))::text", account_id),
+		json);
+}
+
 int await_quota_versions_left(struct metadb *db, int64_t package_id, const struct quota *q,
 			      int64_t *out)
 {

@@ -66,3 +66,6 @@ struct db_query;
 int await_quota_admit(struct metadb *db, const struct actor *who, int64_t package_id,
 		      const char *login, const struct db_query *q, const int *results,
 		      int count) MUST_CHECK;
+/* A JSON array with the names of packages that have reached the account's version limit. */
+int await_quota_full_packages(struct metadb *db, struct arena *a, int64_t account_id,
+			      const char **json) MUST_CHECK;

@@ -1,4 +1,6 @@
 /* `packhouse quota`. */
+#include <string.h>
+
 #include "deploy/client/handlers.h"
 #include "deploy/client/output.h"
 #include "deploy/client/resources.h"
@@ -31,6 +33,19 @@ static bool exceeds(const json_t *quota, const char *limit)
 		       json_number_value(member(quota, limit));
 }
 
+static void warn_of_full_packages(const json_t *quota)
+{
+	const json_t *usage;
+
+	if (strchr(operand(0), '/') != NULL || !json_is_number(member(quota, "versions")))
+		return;
+	usage = try_get(format("%s/storage?include=packages", target_path(operand(0))));
+	if (json_array_size(member(usage, "full_packages")) > 0)
+		notice("packhouse: warning: these packages have reached the version limit, so "
+		       "pushes of new versions are rejected: %s",
+		       text_at(usage, "full_packages"));
+}
+
 static void show_quota(const json_t *quota)
 {
 	show_fields(quota, COLUMNS({"Used", "used_size", as_size},
@@ -43,6 +58,7 @@ static void show_quota(const json_t *quota)
 		       operand(0));
 	else if (exceeds(quota, "warn_size"))
 		notice("packhouse: warning: %s is over its warning size", operand(0));
+	warn_of_full_packages(quota);
 }
 
 void quota_show(void)

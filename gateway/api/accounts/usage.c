@@ -66,6 +66,17 @@ static int await_add_included(struct request *rq, const struct retention_owner *
 		json_object_set_new(json, "quota_used", bytes_json(q.used, rc == 0));
 		json_object_set_new(json, "quota_versions", bytes_json(q.versions, rc == 0));
 	}
+	if (rc == 0 && (wanted & MORE_QUOTA) != 0 && of->package_id != 0) {
+		rc = await_quota_get(rq->worker->metadb, of->account_id, 0, &q);
+		json_object_set_new(json, "owner_quota_versions",
+				    bytes_json(q.versions, rc == 0));
+	}
+	if (rc == 0 && (wanted & MORE_PACKAGES) != 0) {
+		rc = await_quota_full_packages(rq->worker->metadb, rq->arena, of->account_id,
+					       &document);
+		json_object_set_new(json, "full_packages",
+				    rc == 0 ? json_loads(document, 0, NULL) : json_null());
+	}
 	if (rc == 0 && (wanted & MORE_RETENTION) != 0) {
 		rc = await_retention(rq->worker->metadb, rq->arena, of, &document);
 		json_object_set_new(json, "retention",

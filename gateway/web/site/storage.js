@@ -15,6 +15,21 @@ const OF_PACKAGE = location.pathname.includes("/packages/container/"),
 const here = OF_PACKAGE ? packageHere(true) : null;
 const path = here?.path ?? (OWN ? "user" : `orgs/${org}`);
 
+/** @param {string} name of one of the account's packages */
+function packageLink(name) {
+	const home = `/${OWN ? "users" : "orgs"}/${OWN ? mine : org}/packages/container/`;
+	return el("a", {class: "name", href: `${home}package/${encodeURIComponent(name)}`}, el("bdi", null, name));
+}
+
+/** An account's limit on versions, and the packages that have reached it. @param {Required<Api.StorageUsed>} used */
+function versionLimit({quota_versions: limit, full_packages: full}) {
+	const links = full.map((name, at) => [at > 0 && ", ", packageLink(name)]);
+	return limit !== null && [
+		el("p", null, texts.versionLimit(texts.versions(limit))),
+		full.length > 0 && notice("danger", el("p", null, texts.fullPackages, links), el("p", null, texts.pushesBlocked)),
+	];
+}
+
 /** @param {any} used */
 function usageSummary(used) {
 	const {versions} = used,
@@ -28,6 +43,7 @@ function usageSummary(used) {
 		versions && quotaBar(versions.used, versions.limit, {format: texts.versions, label: texts.quota}),
 		(counted >= (used.quota_size ?? Infinity) || (versions && versions.used >= versions.limit)) &&
 			notice("danger", texts.pushesBlocked),
+		!OF_PACKAGE && versionLimit(used),
 		details.length > 0 && el("p", null, details.join(" · ")),
 		!used.complete && el("p", {class: "soon"}, texts.incomplete),
 		el("p", {class: "quiet"}, texts.storageWhy),
@@ -53,7 +69,6 @@ function quota(used) {
 
 /** @param {Required<Api.StorageUsed>["packages"][0][]} packages the largest ones */
 function largestPackages(packages) {
-	const home = `/${OWN ? "users" : "orgs"}/${OWN ? mine : org}/packages/container/`;
 	return (
 		packages.length > 0 &&
 		table(
@@ -62,15 +77,7 @@ function largestPackages(packages) {
 				el(
 					"tr",
 					{"data-row": true},
-					el(
-						"td",
-						{class: "wide"},
-						el(
-							"a",
-							{class: "name", href: `${home}package/${encodeURIComponent(one.name)}`},
-							el("bdi", null, one.name),
-						),
-					),
+					el("td", {class: "wide"}, packageLink(one.name)),
 					el("td", {class: "number"}, size(one.size)),
 					el("td", {class: "number minor"}, size(one.deleted_size)),
 				),
@@ -89,8 +96,8 @@ let mine = "";
 /** Returns everything that the page shows. */
 async function load() {
 	const {data} = await api(`${path}/storage?include=${OF_PACKAGE ? "" : "packages,"}quota,retention`);
-	const limit = data.quota_versions ?? null;
-	if (OF_PACKAGE && limit !== null) data.versions = {limit, used: (await api(path)).data.version_count};
+	const limit = Math.min(data.quota_versions ?? Infinity, data.owner_quota_versions ?? Infinity);
+	if (OF_PACKAGE && limit < Infinity) data.versions = {limit, used: (await api(path)).data.version_count};
 	return {...data, by_site_admin: (await session).user?.site_admin};
 }
 

@@ -13,6 +13,8 @@ export const texts = {
 	incomplete: "Usage is still being calculated.",
 	quota: "Quota",
 	versions: (/** @type {number} */ n) => plural(n, "version", "versions"),
+	versionLimit: (/** @type {string} */ versions) => `Each package can have ${versions}.`,
+	fullPackages: "These packages have reached the version limit: ",
 	toRules: "Free space automatically with retention rules",
 	rules: "Retention rules",
 	rulesWhy:

@@ -11,6 +11,8 @@ export const texts = {
 	incomplete: "用量仍在统计中。",
 	quota: "配额",
 	versions: (/** @type {number} */ n) => `${n} 个版本`,
+	versionLimit: (/** @type {string} */ versions) => `每个软件包最多可有 ${versions}。`,
+	fullPackages: "以下软件包已达到版本数上限：",
 	toRules: "使用保留规则自动释放空间",
 	rules: "保留规则",
 	rulesWhy: "每小时清理一次：每个标签都匹配某条规则、且不满足任何保留条件的镜像会被删除。删除后一段时间内可以恢复。",

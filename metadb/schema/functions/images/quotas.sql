@@ -261,6 +261,19 @@ RETURNS bigint LANGUAGE sql STABLE STRICT AS $$
 	SELECT p_limit - coalesce(versions_at_most(p_package_id, false, p_limit + 2000), 0)
 $$;
 
+-- Up to 30 packages that the account's version limit closes to pushes. It examines the 1,000 largest.
+CREATE OR REPLACE FUNCTION quota_full_packages(p_account bigint) RETURNS text[] LANGUAGE plpgsql STABLE
+SET enable_sort = off AS $$
+DECLARE
+	most bigint := (SELECT q.versions FROM quota q WHERE q.kind = :USAGE_ACCOUNT AND q.id = p_account);
+BEGIN
+	RETURN ARRAY(SELECT p.name FROM (SELECT l.id FROM usage_sum l WHERE l.home = p_account AND most IS NOT NULL
+			ORDER BY l.live DESC LIMIT 1000) s
+		CROSS JOIN LATERAL (SELECT l.name FROM package l WHERE l.id = s.id AND l.deleted_at IS NULL
+			AND l.namespace_id = p_account LIMIT 1) p
+		WHERE versions_at_most(s.id, false, 2000) >= most LIMIT 30);
+END $$;
+
 -- Admits restored versions, or (NULL) a whole package that was restored or transferred. One request can add a lot, so
 -- these wait for each other per account. A whole package is not checked against its own quota, which nobody could
 -- raise while it is deleted.
