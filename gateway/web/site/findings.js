@@ -51,7 +51,7 @@ export function vulnerabilityCell({id, url, summary, aliases, exploited, excepte
 			: el("bdi", attributes, id),
 		exploited && [" ", badge(texts.exploited, "danger", "warning")],
 		excepted && [" ", badge(texts.excepted)],
-		summary && el("span", {class: "about", title: summary}, el("bdi", null, summary)),
+		summary && el("span", {class: "about brief", title: summary}, el("bdi", null, summary)),
 	);
 }
 

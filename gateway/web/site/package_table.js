@@ -24,7 +24,7 @@ function packageRow(one, named, scanned) {
 	const path = one.html_url ? new URL(one.html_url).pathname : null; // empty if the viewer cannot open the package
 	const prefix = named && el("span", {class: "owner"}, `${one.owner.login}/`);
 	const link = el(path ? "a" : "span", {class: "name", href: path}, prefix, el("bdi", null, one.name));
-	const about = one.description && el("span", {class: "about"}, el("bdi", null, one.description));
+	const about = one.description && el("span", {class: "about brief"}, el("bdi", null, one.description));
 	// PKG/package/NAME becomes PKG/NAME/ID, as in packageHere().
 	const report = path?.replace(/^((?:\/[^/]+){4})\/package(?!\/package(?:$|\/|%))/, "$1")
 		.concat(`/${version_id}?tab=vulnerabilities`);

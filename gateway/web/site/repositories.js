@@ -53,7 +53,7 @@ function row({name, description, visibility}) {
 			"td",
 			{class: "wide"},
 			el("a", {class: "name", href: `${LIST}/${name}`}, name),
-			description && el("span", {class: "about"}, el("bdi", null, description)),
+			description && el("span", {class: "about brief"}, el("bdi", null, description)),
 		),
 		el("td", null, badge(t.visibilities[visibility])),
 	);

@@ -84,7 +84,7 @@ function repositoryRow(repository, team, scene) {
 		el(
 			"td",
 			{class: "wide"},
-			repository.description && el("span", {class: "about"}, el("bdi", null, repository.description)),
+			repository.description && el("span", {class: "about brief"}, el("bdi", null, repository.description)),
 		),
 		el("td", null, texts.permission[/** @type {keyof typeof texts.permission} */ (repository.role_name)]),
 		el(
@@ -108,7 +108,7 @@ function packageRow({package: one, role}) {
 		el(
 			"td",
 			{class: "wide"},
-			one.description && el("span", {class: "about"}, el("bdi", null, one.description)),
+			one.description && el("span", {class: "about brief"}, el("bdi", null, one.description)),
 		),
 		el("td", null, texts.permission[/** @type {keyof typeof texts.permission} */ (role)]),
 	);

@@ -14,7 +14,7 @@ function row(team) {
 			"td",
 			{class: "wide"},
 			el("a", {class: "name", href: `/orgs/${org}/teams/${team.slug}`}, el("bdi", null, team.name)),
-			team.description && el("span", {class: "about"}, el("bdi", null, team.description)),
+			team.description && el("span", {class: "about brief"}, el("bdi", null, team.description)),
 		),
 		el("td", null, el("code", null, team.slug)),
 		el(

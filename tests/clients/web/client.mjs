@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import {readFile} from "node:fs/promises";
 import {createRequire} from "node:module";
+import {clippedCells} from "./clipped.mjs";
 import {watchChanges} from "./freshness.mjs";
 
 // An import statement would parse Playwright's bundles twice.
@@ -223,10 +224,11 @@ export async function layoutFaults(page) {
 	];
 }
 
-/** Returns a fault if the page scrolls horizontally. */
+/** Returns a fault if the page scrolls horizontally, and for each text that a table cuts off. */
 export async function widthFaults(page) {
 	const wide = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
-	return wide > 0 ? [`${page.url()} is ${wide} too wide at ${page.viewportSize().width}`] : [];
+	const faults = await clippedCells(page);
+	return wide > 0 ? [...faults, `${page.url()} is ${wide} too wide at ${page.viewportSize().width}`] : faults;
 }
 
 /** Runs each test of a program, in its order. */
