@@ -69,11 +69,11 @@ static json_t *token_from_options(const char *default_note, const char *role)
 	const char *days = option("--days");
 	json_t *scopes = option_list("--scope");
 	int64_t ms = 0;
+	bool pulls_only = equal(role, "read") && option("--create-packages") == NULL;
 
 	if (scopes == NULL)
-		scopes =
-			pack("[s s*]", equal(role, "read") ? "read:packages" : "write:packages",
-			     equal(role, "admin") ? "delete:packages" : NULL);
+		scopes = pack("[s s*]", pulls_only ? "read:packages" : "write:packages",
+			      equal(role, "admin") ? "delete:packages" : NULL);
 	if (days != NULL && (duration_parse(days, DAY_MS, &ms) < 0 || ms == 0 ||
 			     ms % DAY_MS != 0 || ms > DAYS_MAX * DAY_MS))
 		usage_error(

@@ -245,9 +245,9 @@ function showWorkflow(platform, job, notices) {
 
 /**
  * Writes the rules to the platform's issuer, and creates the issuer if it does not exist.
- * @param {Api.Issuer[]} issuers @param {Call} call
+ * @param {Call} call
  */
-export async function setUpCi(issuers, call) {
+export async function setUpCi(call) {
 	let kind = /** @type {keyof typeof PLATFORMS} */ ("github");
 	const input = (/** @type {string} */ id, /** @type {object} */ more) =>
 		el("input", {id, required: true, autocomplete: "off", spellcheck: "false", maxlength: "200", ...more});
@@ -291,6 +291,8 @@ export async function setUpCi(issuers, call) {
 	const save = async () => {
 		const {claims} = PLATFORMS[kind],
 			issuer = url.value.trim().replace(/\/+$/, ""),
+			// An interrupted attempt may have added the issuer.
+			issuers = /** @type {Api.Issuer[]} */ (await allPages("admin/issuers?per_page=100", call)),
 			known = issuers.filter(one => one.issuer === issuer),
 			old = known.find(one => one.audience === location.host) ?? known[0],
 			match = {[claims.id]: id.value, [claims.path]: source.value},

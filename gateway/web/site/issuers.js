@@ -264,7 +264,7 @@ const rulesCell = (label, count) =>
 
 adminPage(async ({sign_in: ways}) => {
 	const data = await allPages("admin/issuers?per_page=100", admin);
-	const setUp = () => setUpCi(data, admin);
+	const setUp = () => setUpCi(admin);
 	const signsIn = (/** @type {Api.Issuer} */ issuer) =>
 		ways.issuers.some(({url}) => url.endsWith(`/oidc/${issuer.id}`));
 	const row = (/** @type {Api.Issuer} */ issuer) =>

@@ -40,12 +40,21 @@ function nameOf(person) {
 	];
 }
 
+/** Says that the robot tokens which a person created keep working. @param {string} login */
+async function robotTokenNotice(login) {
+	const query = `creator=${login}`,
+		found = await api(`orgs/${org}/delegations?${query}&kind=robot_token&per_page=1`).catch(() => null),
+		link = el("a", {href: `/organizations/${org}/settings/delegations?${query}`, target: "_blank"}, texts.reviewTokens);
+	if (found?.data.length === 0) return null;
+	return notice("warning", found ? texts.robotTokens(login, found.last) : texts.anyRobotTokens(login), " ", link);
+}
+
 /** @param {Api.OrganizationMember} person @param {Scene} scene */
-function remove(person, {mine}) {
+async function remove(person, {mine, manages}) {
 	const own = person.login === mine;
 	return changeDialog(
 		own ? texts.leaveTitle(org) : texts.removeTitle(person.login, org),
-		person.mapped && t.byGroupWhy,
+		[person.mapped && el("p", null, t.byGroupWhy), manages && (await robotTokenNotice(person.login))],
 		own ? texts.leave : texts.remove,
 		{method: "DELETE", path: `orgs/${org}/${outside ? "outside_collaborators" : "members"}/${person.login}`},
 	).then(() => own && location.assign("/"));

@@ -217,6 +217,7 @@ export function policyForm(path, policy, options) {
 		if (conflict || exists !== (current.mode !== "off")) throw new ApiError(texts.conflict, 409);
 		const body = {...(exists ? current : initial), ...edited};
 		if (body.mode === "enforce" && !same(body, current)) {
+			await api(`dry-run/${path}`, {method: "PUT", body}); // refuses what saving would, such as a missing scanner
 			if (!(await (await import("./policy_preview.js")).confirmEnforcement(path, body))) return;
 			// The dialog may have been open for a long time.
 			if (!same(policyBody((await api(path)).data), current)) throw new ApiError(texts.conflict, 409);

@@ -121,7 +121,7 @@ function ruleSentences({packages, tags: patterns, untagged, kinds, keep}) {
 
 /** The dialog that creates a rule or edits `old`. @param {Rule | null} old @param {Rules} draft @returns {Promise<Rule>} */
 export function editRule(old, draft) {
-	const keep = old?.keep ?? {pushed_within: "30d"};
+	const keep = old?.keep ?? {};
 	const per = choice(texts.per, Object.entries(texts.perChoices), keep.per ?? "rule", () => undefined),
 		order = choice(texts.order, Object.entries(texts.orderChoices), keep.order ?? "pushed", () => undefined);
 	const untagged = el("input", {type: "checkbox", checked: old?.untagged === true});

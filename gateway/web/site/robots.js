@@ -1,7 +1,7 @@
 // /organizations/ORG/settings/robots: lists an organization's robots. With ?robot=NAME, shows its tokens and roles.
 import {
-	ago, api, card, changeDialog, dangerZone, el, errorFromResponse, field, icon, keep, savedChoice, sendChange, settingRow,
-	showDialog, t, table,
+	ago, api, card, changeDialog, dangerZone, el, errorFromResponse, field, icon, keep, nullIfNotFound, savedChoice,
+	sendChange, settingRow, showDialog, t, table,
 } from "./core.js";
 import {allPages} from "./paging";
 import {numbered, org, organizationPage, pages} from "./organization";
@@ -65,7 +65,7 @@ function row(robot) {
 			"td",
 			{class: "wraps"},
 			el("a", {class: "name", href: `?robot=${name}`}, login),
-			description && el("span", {class: "about"}, el("bdi", null, description)),
+			description && el("span", {class: "about brief"}, el("bdi", null, description)),
 		),
 		el("td", {class: "wraps", "data-label": texts.roles}, describeRoles(access)),
 		el("td", {class: "wraps", "data-label": t.tokens}, describeTokens(access)),
@@ -77,9 +77,14 @@ function row(robot) {
 /**
  * Creates a robot with its role and token, and returns the token if there is one. The role is tried first, so that a
  * refused pattern changes nothing. After a later failure the robot is deleted, so that the form can be submitted again.
- * @param {FormData} form
+ * If the network also prevents that, the next submission deletes it first.
+ * @param {FormData} form @param {{name?: string}} unfinished the robot that this dialog may have left behind
  */
-async function createRobot(form) {
+async function createRobot(form, unfinished) {
+	const undo = async () => {
+		if (unfinished.name) await api(`${path}/${encodeURIComponent(unfinished.name)}`, {method: "DELETE"}).catch(nullIfNotFound);
+		delete unfinished.name;
+	};
 	/** @param {string} to @param {object} body */
 	const post = async (to, body) => (await api(to, {method: "POST", body})).data;
 	const [name, description, role, pattern, ends] = ["name", "about", "role", "pattern", "ends"]
@@ -88,19 +93,25 @@ async function createRobot(form) {
 		{method: "POST", path, body: {name, description, may_create_packages: form.has("makes")}},
 		{method: "POST", path: `orgs/${org}/package-roles`, body: {robot: `${org}+${name}`, role, pattern}},
 	];
-	if (role !== "none")
-		for (const {status, error} of (await post("dry-runs", {requests})).results)
-			if (status === 422) throw await errorFromResponse(new Response(null, {status}), error);
-	const robot = await post(path, requests[0].body);
+	await undo();
+	// This also proves that the name is free, so undo() never deletes an older robot.
+	const {results} = await post("dry-runs", {requests: requests.slice(0, role === "none" ? 1 : 2)});
+	for (const [at, {status, error}] of results.entries())
+		if (status === 422 || (at === 0 && status >= 400)) throw await errorFromResponse(new Response(null, {status}), error);
 	try {
+		unfinished.name = name;
+		const robot = await post(path, requests[0].body).catch(error => {
+			if (error.status >= 400 && error.status < 500) delete unfinished.name;
+			throw error;
+		});
 		if (role !== "none") await post(requests[1].path, {...requests[1].body, robot: robot.login});
 		if (ends === "none") return null;
 		form.set("note", robot.login);
-		form.set("may", TOKEN_RIGHTS[role]);
+		form.set("may", role === "read" && form.has("makes") ? "push" : TOKEN_RIGHTS[role]);
 		const {token, note} = await post(`${path}/${robot.name}/tokens`, tokenRequestOf(form));
 		return revealToken(token, robot.login, note);
 	} catch (error) {
-		await api(`${path}/${robot.name}`, {method: "DELETE"});
+		await undo().catch(() => null);
 		throw error;
 	}
 }
@@ -126,8 +137,9 @@ async function add() {
 		el("label", null, el("input", {type: "checkbox", name: "makes"}), texts.mayMake),
 		field(texts.expiry, el("select", {id: "ends", name: "ends"}, lifetimes)),
 	];
-	const token = await showDialog(texts.add, content, texts.create, () => createRobot(new FormData(login.form)), {
-		errors: {"name.already_exists": t.nameTaken},
+	const unfinished = {};
+	const token = await showDialog(texts.add, content, texts.create, () => createRobot(new FormData(login.form), unfinished), {
+		errors: {"name.already_exists": texts.exists},
 	});
 	if (token) document.getElementById("secrets")?.prepend(token);
 }

@@ -2,7 +2,7 @@
 // token.
 import {clientChoice, clientSetup, loginCommand} from "./commands";
 import {
-	ago, api, command, copyButton, el, fieldError, fill, icon, keep, onSubmit, showDialog, showInfo, showToast,
+	ago, api, badge, command, copyButton, el, fieldError, fill, icon, keep, onSubmit, showDialog, showInfo, showToast,
 	splitList, t, table,
 } from "./core.js";
 
@@ -33,6 +33,7 @@ function expirationOf(token) {
 	if (due && (token.expires_at === null || due < token.expires_at))
 		return el("span", {class: "soon"}, t.signInDue, ago(due));
 	if (token.expires_at === null) return t.endNever;
+	if (Date.parse(token.expires_at) <= Date.now()) return [badge(t.tokenExpired, "danger"), " ", ago(token.expires_at)];
 	const soon = new Date(token.expires_at).getTime() - Date.now() < 14 * DAY;
 	return el("span", {class: soon ? "soon" : ""}, ago(token.expires_at));
 }
@@ -81,7 +82,10 @@ function tokenRow(token, holder, more) {
 	const label = token.imported_username ?? `…${token.token_last_eight}`;
 	const revoke = () =>
 		revokeToken(`${holder.path}/${token.id}`, token.note || label).then(
-			() => showToast(t.revoked),
+			() => {
+				document.querySelector(`.made:has([value$="${token.token_last_eight}"])`)?.remove();
+				showToast(t.revoked);
+			},
 			error => showToast(error.message),
 		);
 	const places = token.limits.map(limit =>
@@ -164,7 +168,7 @@ export function revealToken(text, login, note) {
 			copied = true;
 		},
 	});
-	const leaving = (/** @type {BeforeUnloadEvent} */ event) => copied || event.preventDefault();
+	const leaving = (/** @type {BeforeUnloadEvent} */ event) => copied || !field.isConnected || event.preventDefault();
 	addEventListener("beforeunload", leaving);
 	setTimeout(() => field.select());
 	return el(

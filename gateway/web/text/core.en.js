@@ -286,6 +286,7 @@ export const t = {
 	noScopes: "No scopes (authentication only)",
 	chooseScopes: "Select scopes…",
 	end: "Expiration",
+	tokenExpired: "Expired",
 	endNever: "Never",
 	signInDue: "Unless you sign in again: ",
 	use: "Last used",

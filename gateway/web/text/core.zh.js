@@ -267,6 +267,7 @@ export const t = {
 	noScopes: "只能表明您的身份",
 	chooseScopes: "选择权限范围…",
 	end: "到期",
+	tokenExpired: "已过期",
 	endNever: "永不",
 	signInDue: "如不重新登录：",
 	use: "使用情况",

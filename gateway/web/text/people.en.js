@@ -16,6 +16,10 @@ export const texts = {
 	anyRole: "All roles",
 	remove: "Remove",
 	removeTitle: (/** @type {string} */ login, /** @type {string} */ org) => `Remove ${login} from ${org}?`,
+	robotTokens: (/** @type {string} */ login, /** @type {number} */ n) =>
+		`${login} created ${n === 1 ? "a robot token, which keeps" : `${n} robot tokens, which keep`} working.`,
+	anyRobotTokens: (/** @type {string} */ login) => `Any robot tokens that ${login} created keep working.`,
+	reviewTokens: "Review or revoke",
 	leave: "Leave",
 	leaveTitle: (/** @type {string} */ org) => `Leave ${org}?`,
 	nobody: (/** @type {string} */ part) => `No members match “${part}”`,

@@ -6,6 +6,8 @@ export const texts = {
 	name: "Name",
 	create: "Create robot",
 	nameWhy: (/** @type {string} */ org) => `The robot's username is ${org}+NAME.`,
+	exists: (/** @type {string} */ name) =>
+		`The robot “${name}” already exists. Choose another name, or add a role or a token on its page.`,
 	about: "Description",
 	role: "Role",
 	roleChoices: {

@@ -6,6 +6,7 @@ export const texts = {
 	name: "名称",
 	create: "创建机器人",
 	nameWhy: (/** @type {string} */ org) => `其用户名为 ${org}+名称。`,
+	exists: (/** @type {string} */ name) => `机器人“${name}”已存在。请换一个名称，或在其页面中添加角色或令牌。`,
 	about: "说明",
 	role: "角色",
 	roleChoices: {

@@ -67,6 +67,8 @@ await tests({
 				await go(page, "/settings/retention");
 				await page.click("text=Add rule");
 				await page.fill("#name", "ci");
+				assert.equal(await page.inputValue("#pushed"), "");
+				await page.fill("#pushed", "30d");
 				await page.fill("#packages", "ci/*, !ci/base");
 				await page.fill("#tags", "!main");
 				assert.match(await words(page, "#rule-summary"), /only exclusions/);
