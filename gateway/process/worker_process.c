@@ -38,6 +38,7 @@
 #include "gateway/process/health.h"
 #include "gateway/registry/download_counter.h"
 #include "gateway/registry/pull_recorder.h"
+#include "gateway/registry/redirect.h"
 #include "gateway/remote/cache/cache.h"
 #include "gateway/remote/fill.h"
 #include "gateway/remote/rules/rule.h"
@@ -242,6 +243,7 @@ static void report_problems(struct worker_process *p)
 						 : NULL);
 	problem_set(PROBLEM_BUCKET_CREDENTIALS_UNREADABLE, bucket_key_file_reload(w->bucket));
 	problem_set(PROBLEM_BUCKET_SAS_EXPIRING, bucket_sas_warning(w->bucket));
+	redirect_trial_tick(w);
 }
 
 static void report_standby(const struct worker *w)
@@ -583,6 +585,7 @@ static void tear_down(struct worker_process *p)
 	w->bad_copies = NULL;
 	object_usage_free(w->object_usage);
 	w->object_usage = NULL;
+	redirect_trial_stop(w);
 	map_watch_free(w->map);
 	remote_runner_free(p->jobs);
 	gateway_key_free(p->key);

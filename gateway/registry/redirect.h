@@ -11,3 +11,7 @@
  */
 int await_blob_redirect(struct request *rq, const struct blob_info *blob,
 			enum range_kind range) MUST_CHECK;
+
+/* Tries a signed URL in the background, if that is due. A worker calls it regularly. */
+void redirect_trial_tick(struct worker *w);
+void redirect_trial_stop(struct worker *w);

@@ -107,6 +107,7 @@
 {"bucket_credentials_unreadable", "{error}"},
 {"bucket_sas_expiring", "the SAS expires at {time}"},
 {"bucket_sas_expiring_past", "the SAS expired at {time}"},
+{"bucket_redirects_rejected", "{error}"},
 {"bucket_objects_damaged", "bucket: the object {key} is missing or has changed{}"},
 {"bucket_objects_archived", "bucket: the object {key} is archived"},
 {"bucket_error", "bucket: {error}"},

@@ -16,7 +16,6 @@
 #define RESOURCE "https%3A%2F%2Fstorage.azure.com%2F" /* the same in all Azure clouds */
 /* a delegation key must expire within a week */
 constexpr long long LIFETIME_MAX_MS = 86400 * 1000LL;
-constexpr int KEY_MARGIN_S = 900; /* for clock skew */
 constexpr int FIELD_MAX = 256;
 
 static const char *join_path(struct arena *a, const char *url, const char *path)
@@ -108,6 +107,7 @@ bool azure_parse_delegation(struct arena *a, const struct xml *root, struct azur
 					    uri_escape(a, value, ""));
 	}
 	signer.fields = arena_printf(a, "%s\n\n\n", signer.fields); /* saoid, suoid and scid */
+	signer.start = s3_parse_time(xml_text(root, "SignedStart"));
 	*out = signer;
 	return true;
 }
@@ -185,8 +185,8 @@ static int await_delegation_key(struct role_fetch *f, struct s3_keys *keys)
 		a,
 		"<?xml version=\"1.0\" "
 		"encoding=\"utf-8\"?><KeyInfo><Start>%s</Start><Expiry>%s</Expiry></KeyInfo>",
-		azure_time(a, f->now - KEY_MARGIN_S),
-		azure_time(a, f->now + keys->lifetime_ms / 1000 + KEY_MARGIN_S));
+		azure_time(a, f->now - AZURE_SKEW_S),
+		azure_time(a, f->now + keys->lifetime_ms / 1000 + AZURE_SKEW_S));
 	request.body.len = strlen(request.body.data);
 	f->what = "cannot obtain a user delegation key";
 	f->token = keys->token;

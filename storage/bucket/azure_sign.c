@@ -3,6 +3,7 @@
  * signature (SAS) or an access token, and signs a SAS for reading one blob.
  */
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 
 #include "proto/model/base64.h"
@@ -113,16 +114,17 @@ void azure_sign(struct s3_request *q, struct s3_signing *s, struct outgoing_requ
 					s->keys->token);
 }
 
-/* It has no start time, so that it is valid at once, whatever the store's clock shows. */
+/* An account with a SAS expiration policy requires the start time. */
 const char *azure_sign_query(struct arena *a, const struct s3_signing *s, int64_t ttl_seconds)
 {
 	const struct azure_signer *signer = &s->keys->signer;
+	const char *start = azure_time(a, MAX(s->time - AZURE_SKEW_S, signer->start));
 	const char *expiry = azure_time(a, s->time + ttl_seconds);
 	const char *text = arena_printf(
-		a, "r\n\n%s\n/blob/%s/%s/%s\n%s\n\n" AZURE_VERSION "\nb\n\n\n\n\n\n\n", expiry,
-		azure_account(a), azure_container(a), s->name, signer->fields);
+		a, "r\n%s\n%s\n/blob/%s/%s/%s\n%s\n\n" AZURE_VERSION "\nb\n\n\n\n\n\n\n", start,
+		expiry, azure_account(a), azure_container(a), s->name, signer->fields);
 
-	return arena_printf(a, "%sse=%s&sp=r&sr=b&sv=" AZURE_VERSION "&sig=%s", signer->query,
-			    uri_escape(a, expiry, ""),
+	return arena_printf(a, "%sst=%s&se=%s&sp=r&sr=b&sv=" AZURE_VERSION "&sig=%s",
+			    signer->query, uri_escape(a, start, ""), uri_escape(a, expiry, ""),
 			    uri_escape(a, signature_of(a, signer->key, text), ""));
 }

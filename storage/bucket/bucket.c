@@ -218,3 +218,23 @@ int await_bucket_presign(struct bucket *b, struct arena *a, const char *key, con
 	*error = (struct bucket_error){};
 	return await_s3_presign(b, a, &b->public_address, key, url, error);
 }
+
+int await_bucket_try_presigned(struct bucket *b, const char *key, struct bucket_error *error)
+{
+	struct s3_request q = {.op = S3_GET, .key = key, .range = "bytes=0-0", .once = true};
+	struct arena *a = arena_new();
+	struct bucket_error ignored;
+	struct bucket_object found;
+	int rc = await_s3_presign(b, a, &b->address, key, &q.url, &q.error);
+	unsigned version = b->credentials.version;
+
+	rc = s3_request_end(&q, rc < 0 ? rc : await_s3_request(b, &q), error);
+	arena_free(a);
+	if (rc == 0 || rc == ERR_NOT_FOUND)
+		return 1;
+	if ((rc != ERR_DENIED && rc != ERR_PROTOCOL) || error->status / 100 != 4)
+		return rc;
+	/* The HEAD also corrects for clock skew, which may have caused the rejection. */
+	rc = await_s3_credentials(b, version, &ignored);
+	return rc < 0 ? rc : await_bucket_head(b, key, &found, NULL);
+}

@@ -193,3 +193,10 @@ void bucket_reader_end(struct bucket_reader *r);
  */
 int await_bucket_presign(struct bucket *b, struct arena *a, const char *key, const char **url,
 			 struct bucket_error *error) MUST_CHECK;
+/*
+ * Signs a URL at bucket.endpoint, and requests its first byte without retries. Returns 1 if the
+ * store accepts it. Returns 0 if the store rejects it although the object is readable; the
+ * credentials have then been renewed. After an error, neither is known.
+ */
+int await_bucket_try_presigned(struct bucket *b, const char *key,
+			       struct bucket_error *error) MUST_CHECK;

@@ -28,6 +28,7 @@ struct azure_signer {
 	const char *key;    /* in base64; NULL: there is none */
 	const char *fields; /* the lines that identify the key in the signed text */
 	const char *query;  /* the same as parameters, each followed by '&' */
+	int64_t start;	    /* the Unix time from which a delegation key is valid, or 0 */
 };
 
 /* For Azure, `secret` is the account key or "", and `token` is a SAS or an access token. */
@@ -48,7 +49,8 @@ struct s3_credentials {
 	/* These times are on the monotonic clock. */
 	int64_t expires_ms, renew_ms, next_forced_ms;
 	bool renewing;
-	int result; /* of the last renewal */
+	bool source_busy; /* the source responded to the last renewal with a temporary error */
+	int result;	  /* of the last renewal */
 	struct bucket_error error;
 };
 
@@ -300,6 +302,7 @@ void s3_parse_etag(const char *text, char etag[static BUCKET_ETAG_MAX]);
 /* azure_sign.c */
 
 #define AZURE_VERSION "2021-12-02" /* of the REST API and of signatures */
+#define AZURE_SKEW_S  900	   /* by which keys and signatures are backdated */
 
 /* The parts of bucket.url. */
 const char *azure_account(struct arena *a);

@@ -90,6 +90,7 @@ static void record_failure(struct s3_credentials *c, int rc, const struct bucket
 	unsigned suppressed;
 
 	c->result = rc;
+	c->source_busy = rc == ERR_UNAVAILABLE && error->status != 0;
 	c->error = *error;
 	c->error.status = 0; /* the status of a request to the store, and none was made */
 	c->renew_ms = now + (delay < RETRY_MIN_MS	? RETRY_MIN_MS
@@ -114,6 +115,7 @@ static void replace_keys(struct s3_credentials *c, struct arena *a, struct s3_ke
 	now = clock_now_ms();
 	c->arena = a;
 	c->keys = keys;
+	c->source_busy = false;
 	c->expires_ms = keys.lifetime_ms > 0 ? now + keys.lifetime_ms : INT64_MAX;
 	c->renew_ms = now + (keys.lifetime_ms > 0 ? keys.lifetime_ms / 2 : FILE_INTERVAL_MS);
 	/* The cause may be temporary. */

@@ -27,6 +27,17 @@ int s3_fail(struct bucket_error *error, int result, const char *format, ...)
 	return result;
 }
 
+/* For a wrong signature, Azure's detail repeats the signature and the signed text. */
+static void add_detail(struct bucket_error *error, const char *detail, const char *secret)
+{
+	if (strcasestr(detail, "string to sign") != NULL)
+		detail = "The signature does not match.";
+	if (*detail != '\0' && strstr(detail, "sig=") == NULL &&
+	    (secret == NULL || strstr(detail, secret) == NULL))
+		s3_fail(error, 0, "%s (%.*s)", error->reason,
+			(int)MIN(strcspn(detail, "\r\n"), 200), detail);
+}
+
 void s3_describe(struct bucket_error *error, const char *what,
 		 const struct outgoing_response *r, const struct xml *document,
 		 const char *secret)
@@ -45,6 +56,7 @@ void s3_describe(struct bucket_error *error, const char *what,
 	s3_fail(error, 0, "%.200s: %d%s%s%s%.*s", what, r->status,
 		*error->code != '\0' ? " " : "", error->code, *message != '\0' ? ": " : "",
 		(int)MIN(end - message, 300), message);
+	add_detail(error, xml_text(document, "AuthenticationErrorDetail"), secret);
 	if (r->status == 413 && *message == '\0')
 		s3_fail(error, 0, "%s (a proxy limits the size of requests)", error->reason);
 	if (region == NULL)

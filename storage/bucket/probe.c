@@ -97,10 +97,13 @@ static bool diagnose_setup(struct probe *p, const char *request, int rc)
 	const struct bucket_error *e = &p->error;
 
 	if (e->status == 0 && strcmp(e->reason, c->error.reason) == 0) {
-		add_finding(p, "no_credentials", request,
-			    "Check bucket.credentials. If it is `file`, check "
-			    "bucket.credentials_file. Otherwise, check bucket.credentials_url, "
-			    "bucket.token_file and bucket.role.");
+		add_finding(
+			p, "no_credentials", request,
+			c->source_busy
+				? "The source of the credentials reports a temporary failure. Try again later, or raise bucket.timeout."
+				: "Check bucket.credentials. If it is `file`, check "
+				  "bucket.credentials_file. Otherwise, check bucket.credentials_url, "
+				  "bucket.token_file and bucket.role.");
 	} else if (e->status == 0 && rc == ERR_UNAVAILABLE) {
 		p->out->unreachable = p->out->checks == 0 && p->out->count == 0;
 		add_finding(p, "unreachable", request,
@@ -108,6 +111,12 @@ static bool diagnose_setup(struct probe *p, const char *request, int rc)
 			    "bucket.ca. To bypass a proxy, set gateway.outgoing_no_proxy.");
 	} else if (e->status == 403 && azure_sas_expired(p->bucket)) {
 		add_finding(p, "wrong_credentials", request, RENEW_SAS);
+	} else if (strstr(e->reason, "Policy violated") != NULL) {
+		add_finding(
+			p, "unsupported_setting", request,
+			"The storage account has a SAS expiration policy. For redirects, it "
+			"must allow bucket.redirect_ttl plus 15 minutes. A SAS in "
+			"bucket.credentials_file needs a start time.");
 	} else if (s3_keys_rejected(e)) {
 		add_finding(p, "wrong_credentials", request, p->bucket->dialect->keys_hint);
 	} else if (s3_code_in(e, "NoSuchBucket InvalidBucketName ContainerNotFound")) {

@@ -239,10 +239,15 @@ static int await_attempt(struct bucket *b, struct s3_request *q)
 		.connect_ms = q->timeout_ms < CONNECT_TIMEOUT_MS ? q->timeout_ms : 0,
 		.idle_ms = q->timeout_ms,
 	};
+	const char *range[2] = {};
 	int rc = q->url == NULL ? sign_request(b, q, &http) : 0;
 
 	if (rc < 0)
 		return rc;
+	if (q->url != NULL && q->range != NULL) {
+		range[0] = arena_printf(q->arena, "Range: %s", q->range);
+		http.headers = range;
+	}
 	q->sent = 0;
 	if (q->body != NULL && q->body->await_next == NULL &&
 	    q->body->bytes.len <= INLINE_BYTES_MAX)
@@ -280,7 +285,8 @@ int await_s3_backoff(struct bucket *b, struct s3_request *q)
 			: q->backoff_ms > BACKOFF_MAX_MS / 2 ? BACKOFF_MAX_MS
 							     : 2 * q->backoff_ms;
 	if (left <= 0 || q->once ||
-	    (q->fail_fast && q->error.status == 0 && q->backoff_ms > FAIL_FAST_MS)) {
+	    (q->fail_fast && q->error.status == 0 && !b->credentials.source_busy &&
+	     q->backoff_ms > FAIL_FAST_MS)) {
 		b->health = q->error;
 		return ERR_UNAVAILABLE;
 	}

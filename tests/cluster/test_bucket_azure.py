@@ -11,7 +11,9 @@ from urllib.parse import parse_qsl, urlsplit
 import pytest
 import requests
 
-from harness.bucket import assert_bucket_clean, assert_served, object_key, wait_until_cold, wipe_disks
+from harness.bucket import (assert_bucket_clean, assert_served, object_key, wait_until_cold, wait_until_stored,
+                            wipe_disks)
+from harness.bucket_azure import StrictAccount, authentication_failed
 from harness.bucket_contract import MIB, connect  # noqa: F401
 from harness.bucket_driver import Driver
 from harness.bucket_entra import CLIENT, TENANT, Entra
@@ -31,6 +33,12 @@ def store(start_store):
 @pytest.fixture
 def entra(store):
     with contextlib.closing(Entra(store)) as mock:
+        yield mock
+
+
+@pytest.fixture
+def account(store):
+    with contextlib.closing(StrictAccount(store)) as mock:
         yield mock
 
 
@@ -179,6 +187,62 @@ def test_signed_url_permits_only_reading_one_blob(store, entra, connect, credent
     assert download(store, url, "DELETE").status_code == 403
     assert download(store, url.replace("/signed?", "/other?")).status_code == 403
     assert len(entra.seen) == (credentials != "file")
+
+
+@pytest.mark.parametrize("credentials", ["file", "instance"])
+def test_signed_url_satisfies_an_expiration_policy(store, entra, account, connect, credentials):
+    azure = connect(entra, credentials=credentials, credentials_file=store.credentials_file, redirect="all",
+                    endpoint=account.url)
+    azure.call("put", "signed", b"layer")
+    url = azure.call("presign", "signed")
+    query = dict(parse_qsl(urlsplit(url).query))
+    assert ok(download(store, url)).content == b"layer" and query["st"] >= query.get("skt", "")
+
+
+def test_probe_names_the_expiration_policy(store, account, connect, tmp_path):
+    (tmp_path / "keys").write_text(f"AZURE_STORAGE_SAS_TOKEN={store.sas('rwdl')}")
+    [finding] = connect(credentials_file=tmp_path / "keys", endpoint=account.url).call("probe")
+    assert "no signed start" in finding["message"] and "SAS expiration policy" in finding["hint"]
+
+
+@pytest.mark.parametrize("detail, shown", [
+    ("The MAC signature found in the HTTP request 'hidden' is not the same as any computed signature. Server used "
+     "following string to sign: 'GET hidden'.", "(The signature does not match.)"),
+    ("Signature did not match. String to sign used was r\nhidden", "(The signature does not match.)"),
+    ("Signature fields not well formed: sig=hidden", "the request."), ("Too old.\nhidden", "(Too old.)")])
+def test_error_detail_is_shown_without_signed_text(scripted, detail, shown):
+    azure, _ = scripted(lambda _: (403, authentication_failed(detail), {}))
+    reason = azure.read("k", 1).reason
+    assert reason.endswith(shown) and "hidden" not in reason
+
+
+@pytest.mark.large
+def test_gateway_replaces_a_revoked_delegation_key(start_cluster, store, entra, account):
+    """It waits for the gateway's regular test of a URL."""
+    cluster = start_cluster(storage=1, workers=1, settings=entra.settings(
+        "instance", url=store.url + "/revoked", endpoint=account.url, redirect="all", token_file=None))
+    user = cluster.new_user()
+    digest = user.registry().push_blob(f"{user.login}/app", random_bytes(MIB + 1))
+    cluster.metadb("bucket", "wait")
+    wait_until_stored(cluster, digest)
+
+    def redirected_status():
+        url = user.registry().blob(f"{user.login}/app", digest, allow_redirects=False).headers.get("Location")
+        return url and download(store, url, "HEAD").status_code
+
+    wait_for("the pull is not redirected", lambda: redirected_status() == 200)
+    account.revoke()
+    wait_for("the key is not replaced", lambda: time.sleep(1) or redirected_status() == 200, 180)
+    wait_for_no_problem(cluster, "bucket_redirects_rejected")
+    cluster.stop()
+
+
+def test_probe_outlasts_a_brief_failure_of_the_metadata_service(entra, connect):
+    entra.scripted = [(429,), (410,), (404,), (500,)]
+    assert connect(entra, credentials="instance").findings() == set()
+    entra.scripted = [(410,)] * 9
+    [finding] = connect(entra, credentials="instance", timeout="1s").call("probe")
+    assert finding["name"] == "no_credentials" and "Try again later" in finding["hint"]
 
 
 def test_workload_identity_uses_the_variables_of_aks_and_rereads_its_token(store, entra, connect):

@@ -15,6 +15,7 @@ import requests
 from harness.bucket import count_blobs, object_key, wait_until_cold, wait_until_stored
 from harness.cluster import is_alive
 from harness.layers import gzip_of, tar_of
+from harness.problems import wait_for_no_problem, wait_for_problem
 from harness.registry import digest_of, manifest_of, ok, random_bytes
 from harness.rules import Rule
 from harness.run import wait_for
@@ -324,6 +325,21 @@ def test_redirect_all_warms_only_blobs_that_the_gateway_serves(site, redirecting
         ok(site.get(name, gateway=2), status)
     wait_for("the small object is not due", lambda: site.holds("tar", "due_at IS NOT NULL"))
     assert site.holds("huge", "due_at IS NULL AND used_at > now() - interval '1 hour'")
+
+
+def test_gateway_serves_blobs_while_the_store_rejects_signed_urls(site):
+    def restart():
+        site.cluster.restart("gateway-2", environment=["PACKHOUSE_BUCKET_REDIRECT=all"])
+        wait_for_gateways(site.cluster)
+
+    site.store.rejects_signed_urls = True
+    restart()
+    wait_for_problem(site.cluster, "bucket_redirects_rejected", "the policy denies signed URLs")
+    site.assert_served("hot", gateway=2)
+    site.store.heal()
+    wait_for_no_problem(site.cluster, "bucket_redirects_rejected")
+    ok(site.get("hot", gateway=2), 307)
+    restart()  # or the gateway would keep trying this blob's URL during the following tests
 
 
 @contextlib.contextmanager

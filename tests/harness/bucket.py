@@ -7,7 +7,7 @@ from .bucket_azure import Azurite
 from .bucket_mock import MockStore
 from .bucket_store import Garage, Minio, SeaweedFS
 from .registry import digest_of, ok
-from .run import wait_for
+from .run import assert_no_real_credentials_source, wait_for
 
 STORES = {store.kind: store for store in (MockStore, Minio, Garage, SeaweedFS, Azurite)}
 REAL_STORES = [kind for kind in STORES if kind != "mock"]
@@ -22,6 +22,7 @@ def open_store(kind="mock", **options):
 
 def configure(cluster, settings, *options):
     """Applies settings with deploy/up, which restarts the processes that read them. None removes a setting."""
+    assert_no_real_credentials_source(settings)
     cluster.first = [word for key, value in settings.items()
                      for word in (("--unset", key) if value is None else ("--set", f"{key}={value}"))]
     cluster.first += options

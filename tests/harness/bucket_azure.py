@@ -5,13 +5,15 @@ import email.utils
 import hmac
 import os
 import shutil
-from urllib.parse import quote, urlencode
+import ssl
+from urllib.parse import parse_qsl, quote, urlencode, urlsplit
 from xml.etree import ElementTree
 
 import requests
 
 from .bucket_store import RealStore, Store
 from .cluster import ROOT, free_ports
+from .mock import Mock, body_of, send
 from .registry import ok
 from .run import assert_installed
 from .slapd import make_certificate
@@ -94,3 +96,47 @@ class Azurite(RealStore):
     def uploads(self):
         """The keys below the prefix that have only uncommitted blocks."""
         return sorted(self.list(include="uncommittedblobs").keys() - self.list().keys())
+
+
+class StrictAccount(Mock):
+    """Forwards requests to an Azurite with TLS, but first rejects the signed URLs that Azure would reject.
+
+    - Under a SAS expiration policy, a SAS needs a start time (azure-docs, sas-expiration-policy.md). The text of the
+      error is from issue 8845 of microsoft/AzureStorageExplorer.
+    - revoke() invalidates all user delegation keys so far (azure-docs, storage-blob-user-delegation-sas-create-cli.md).
+    """
+
+    def __init__(self, store):
+        self.store, self.keys, self.revoked = store, set(), set()
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(store.ca, store.dir / "tls.key")
+        super().__init__(store.host)
+        self.server.RequestHandlerClass.do_DELETE = self.server.RequestHandlerClass.do_GET
+        self.server.get_request = lambda: (context.wrap_socket(
+            self.server.socket.accept()[0], server_side=True, do_handshake_on_connect=False), None)
+        self.url = f"https://{self.address}"
+
+    def revoke(self):
+        self.revoked |= self.keys
+
+    def answer(self, request):
+        query, body = dict(parse_qsl(urlsplit(request.path).query)), body_of(request)
+        detail = ("Policy violated by no signed start." if "sig" in query and "st" not in query
+                  else "The key was revoked." if query.get("skt") in self.revoked else None)
+        if detail:
+            send(request, 403, authentication_failed(detail), **{"x-ms-error-code": "AuthenticationFailed"})
+            return
+        with requests.Session() as session:
+            session.trust_env = False
+            response = session.request(request.command, self.store.endpoint + request.path, data=body,
+                                       headers=dict(request.headers), verify=str(self.store.ca), timeout=60)
+        if query.get("comp") == "userdelegationkey":
+            self.keys.add(ElementTree.fromstring(response.content).findtext("SignedStart"))
+        send(request, response.status_code, response.content, Connection="close",
+             **{name.title(): value for name, value in response.headers.items()
+                if name.lower() not in ("connection", "keep-alive", "transfer-encoding")})
+
+
+def authentication_failed(detail):
+    return ("<Error><Code>AuthenticationFailed</Code><Message>Server failed to authenticate the request.</Message>"
+            f"<AuthenticationErrorDetail>{detail}</AuthenticationErrorDetail></Error>").encode()

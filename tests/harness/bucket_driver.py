@@ -6,11 +6,14 @@ import re
 import subprocess
 import types
 
+from .run import assert_no_real_credentials_source
+
 
 class Driver:
     """One process with one handle. The environment is empty, except for `env`."""
 
     def __init__(self, config, directory, settings, env=None):
+        assert_no_real_credentials_source(settings)
         program = pathlib.Path(config.getoption("--build-dir")).resolve() / "tests/net/bucket_driver"
         self.directory, self.files = directory, 0
         self.log = directory / f"driver-{id(self)}.log"

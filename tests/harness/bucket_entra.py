@@ -11,7 +11,11 @@ CLIENT, TENANT = "11111111-2222-3333-4444-555555555555", "66666666-7777-8888-999
 
 
 class Entra(Mock):
-    """`seen` has the path and the parameters of each request. Responses in `scripted` are sent first."""
+    """`seen` has the path and the parameters of each request. Responses in `scripted` are sent first.
+
+    The metadata service responds with 404 or 410 during its updates, and throttles with 429 (Microsoft Learn,
+    how-to-use-vm-token, "Retry guidance").
+    """
 
     def __init__(self, store):
         self.store, self.seen, self.scripted, self.lifetime = store, [], [], 3600

@@ -83,6 +83,8 @@ class Faults:
         self.whole_range_status = 206  # for a range that covers the whole object
         self.requires_md5 = False  # like a bucket with Object Lock
         self.public = False  # anonymous clients may read objects
+        # Like a bucket policy that denies s3:authType REST-QUERY-STRING (Amazon S3's policy keys for Signature V4).
+        self.rejects_signed_urls = False
         self.page_size = 1000
         self.storage_classes = {}  # by key; only reported, so use refuse() to make an object unreadable
 

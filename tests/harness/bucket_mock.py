@@ -279,6 +279,8 @@ class MockStore(Store, Faults):
         age = self.now() - calendar.timegm(time.strptime(timestamp, sign.TIME_FORMAT))
         if presigned and not -900 <= age <= int(query["X-Amz-Expires"]):
             raise S3Error(403, "AccessDenied", "the request has expired or is not yet valid")
+        if presigned and self.rejects_signed_urls:
+            raise S3Error(403, "AccessDenied", "the policy denies signed URLs")
         if not presigned and abs(age) > 900:
             raise S3Error(403, "RequestTimeTooSkewed")
         if payload != sign.UNSIGNED and not self.ignores_payload_hash and payload != hashlib.sha256(body).hexdigest():

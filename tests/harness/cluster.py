@@ -20,7 +20,7 @@ import requests
 
 from . import template
 from .registry import Registry
-from .run import run, strip_asan_notice, wait_for
+from .run import assert_no_real_credentials_source, run, strip_asan_notice, wait_for
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 PURGE = (ROOT / "deploy/down", "--purge", "--yes")  # also while a test points ROOT to a release that has no --yes
@@ -66,6 +66,7 @@ class Cluster:
         """`{dir}` in a setting is the cluster's folder. on_disk: for tests of durability, and for large amounts of
         data; other clusters are on a tmpfs if tests/runner/isolate has mounted one. keys: matters only to
         older releases."""
+        assert_no_real_credentials_source(settings or {})
         self.tmpfs = None if on_disk else os.environ.get("PACKHOUSE_TEST_TMPFS")
         self.dir = pathlib.Path(tempfile.mkdtemp(prefix="packhouse-cluster-", dir=self.tmpfs or "/var/tmp"))
         self.dir.chmod(0o755)

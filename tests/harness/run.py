@@ -35,6 +35,13 @@ def run(*command, timeout=600, terminal=False, **options):
     return output
 
 
+def assert_no_real_credentials_source(settings):
+    """Without bucket.credentials_url, these kinds of credentials come from a cloud's metadata address."""
+    if settings.get("bucket.credentials") in ("instance", "container"):
+        assert re.match(r"https?://(127\.[\d.]+|localhost):", settings.get("bucket.credentials_url") or ""), (
+            "bucket.credentials_url must be the loopback address of a mock")
+
+
 def wait_for(what, happened, seconds=600):
     """The suite's only polling loop: calls happened() until it returns a true value, and returns that value.
 
