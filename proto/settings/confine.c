@@ -91,6 +91,32 @@ static void add_links(struct arena *a, const char *directory, const char **out)
 	closedir(d);
 }
 
+static bool can_create_file(struct arena *a, const char *directory)
+{
+	char *path = arena_printf(a, "%s/.write-test-XXXXXX", directory);
+	int fd = mkostemp(path, O_CLOEXEC);
+
+	if (fd >= 0) {
+		close(fd);
+		unlink(path);
+	}
+	return fd >= 0;
+}
+
+/*
+ * Landlock's rules match nothing on some shared file systems, such as 9p. A server may never
+ * need to write to the other directories, so it exits only without its own.
+ */
+static void report_denial(const char *directory, bool own)
+{
+	log_error("confinement denies writes to a directory of this server, because Landlock "
+		  "does not work on its file system; move it to a local file system, or set "
+		  "confinement=off",
+		  "directory=\"%s\"", directory);
+	if (own)
+		_exit(1);
+}
+
 static int restrict_writes(const struct confinement *c)
 {
 	struct arena *a = arena_new();
@@ -107,10 +133,16 @@ static int restrict_writes(const struct confinement *c)
 		PACKHOUSE_COVERAGE_DIR,
 #endif
 	};
+	bool writable[countof(directories)];
 	int rc;
 
 	add_links(a, c->directory, directories);
+	for (size_t i = 0; i < countof(directories); i++)
+		writable[i] = directories[i] != NULL && can_create_file(a, directories[i]);
 	rc = sandbox_restrict_writes(directories, countof(directories));
+	for (size_t i = 0; rc == 0 && i < countof(directories); i++)
+		if (writable[i] && !can_create_file(a, directories[i]) && errno == EACCES)
+			report_denial(directories[i], i == LINKS_MAX);
 	arena_free(a);
 	return rc;
 }

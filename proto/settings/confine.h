@@ -12,6 +12,7 @@ void confine_core_dumps(void);
 /*
  * Also restricts writes. Call it before any thread starts. Child processes inherit the rules,
  * and another call can only narrow them. A failure is logged, and the process continues.
+ * It exits if the rules deny it `directory`.
  */
 void confine_process(const struct confinement *c);
 /* Tests whether writes are restricted, as they remain after execve(), and updates the state. */

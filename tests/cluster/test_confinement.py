@@ -179,6 +179,17 @@ def test_gateway_runs_on_older_kernels(cluster, points, version, state, outcome)
     assert f" {state}\n" in run(ROOT / "deploy/packhouse", "--dir", cluster.dir, "status")
 
 
+def test_server_names_the_remedy_if_its_rules_do_not_match(cluster):
+    environment, command = cluster.command("storage-1")
+    directory = cluster.dir / "data/shared"
+    directory.mkdir()
+    os.chown(directory, (owner := directory.parent.stat()).st_uid, owner.st_gid)
+    done = subprocess.run([*environment, *with_landlock(cluster, 2), "LANDLOCK_IGNORES_RULES=1", *command,
+                           f"--storage.dir={directory}"], capture_output=True, text=True, timeout=60, check=False)
+    assert done.returncode == 1 and "confinement=off" in done.stderr and str(directory) in done.stderr
+    assert list(directory.iterdir()) == []
+
+
 def test_setting_turns_confinement_off(cluster, points):
     cluster.restart("gateway-1", environment=["LD_PRELOAD="], flags=["--confinement=off"])
     assert try_writes(cluster, points, new_file(cluster, "data/storage-1")) == ALLOWED
