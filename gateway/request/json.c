@@ -86,7 +86,9 @@ int await_json_object(struct request *rq, struct slice text, size_t max_values, 
 
 int await_api_json(struct request *rq, json_t **out)
 {
-	return await_api_json_scaled(rq, 1, out);
+	bool large = rq->match.route != NULL && (rq->match.route->flags & LARGE_BODY) != 0;
+
+	return await_api_json_scaled(rq, large ? 2 : 1, out);
 }
 
 int await_api_json_scaled(struct request *rq, size_t scale, json_t **out)

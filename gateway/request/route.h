@@ -120,6 +120,8 @@ enum route_flag {
 	 * of CHANGES_CONFIG. What it changes must be among the facts of effect_facts.sql, or
 	 * the effect would wrongly be empty. */
 	HAS_EFFECT = 1 << 8,
+	/* Its JSON body may have twice the usual size. */
+	LARGE_BODY = 1 << 9,
 };
 
 struct route {

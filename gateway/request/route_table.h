@@ -224,7 +224,7 @@
 	ROUTE(GET,    P "/inventory",                     SEARCH,          api_inventory_get, AUDITORS) \
 	ROUTE(GET,    P "/signers",                       READ,            api_signer_list, READS_CONFIG | AUDITORS) \
 	ROUTE(GET,    P "/signers/{signer}",              READ,            api_signer_get, AUDITORS) \
-	ROUTE(PUT,    P "/signers/{signer}",              WRITE,           api_signer_put, CHANGES_CONFIG | HAS_EFFECT) \
+	ROUTE(PUT,    P "/signers/{signer}",              WRITE,           api_signer_put, CHANGES_CONFIG | HAS_EFFECT | LARGE_BODY) \
 	ROUTE(DELETE, P "/signers/{signer}",              WRITE,        api_signer_delete, CHANGES_CONFIG | HAS_DRY_RUN | HAS_EFFECT)
 
 #define ROUTES_BLOCKS(P, READ, WRITE, WRITE_TAGS, TRIAL) \

@@ -4,14 +4,23 @@
 #include "metadb/core/metadb_private.h"
 #include "metadb/core/query.h"
 
-int await_signers(struct metadb *db, struct arena *a, int64_t account_id, const char **out)
+static void read_page(void *out, struct pg_rows *r, int row)
 {
-	return await_db_text(
+	*(struct signer_page *)out =
+		(struct signer_page){pg_text(r, row, 0), pg_int(r, row, 1)};
+}
+
+int await_signers(struct metadb *db, struct arena *a, int64_t account_id, int64_t skip,
+		  int64_t max, struct signer_page *out)
+{
+	return await_db_row(
 		db, a,
-		DB_READ("SELECT coalesce(jsonb_agg(signer_json(s) ORDER BY s.name), "
-			"'[]')::text FROM signer s WHERE s.account_id = $1",
-			account_id),
-		out);
+		DB_READ("SELECT coalesce(jsonb_agg(signer_json(p.s) ORDER BY (p.s).name), '[]')::text, "
+			"(SELECT count(*) FROM signer WHERE account_id = $1) "
+			"FROM (SELECT s FROM signer s WHERE s.account_id = $1 "
+			"ORDER BY s.name LIMIT $2 OFFSET $3) p",
+			account_id, max, skip),
+		read_page, out);
 }
 
 int await_signer(struct metadb *db, struct arena *a, int64_t account_id, const char *name,

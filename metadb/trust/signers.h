@@ -5,8 +5,12 @@
 #include "proto/model/digest.h"
 
 /* An array of all signers of the account, by name. */
-int await_signers(struct metadb *db, struct arena *a, int64_t account_id,
-		  const char **out) MUST_CHECK;
+struct signer_page {
+	const char *json; /* an array; it can have megabytes */
+	int64_t total;
+};
+int await_signers(struct metadb *db, struct arena *a, int64_t account_id, int64_t skip,
+		  int64_t max, struct signer_page *out) MUST_CHECK;
 int await_signer(struct metadb *db, struct arena *a, int64_t account_id, const char *name,
 		 const char **out) MUST_CHECK;
 

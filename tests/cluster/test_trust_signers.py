@@ -91,6 +91,22 @@ def test_signer_lifecycle_permissions_and_audit_rows(cluster, tmp_path):
                     ("org.signer_set", "ci", "keyless"), ("org.signer_remove", "ci", "keyless")]
 
 
+def test_trusted_root_of_one_mib_reaches_the_scanner(package, image, tmp_path):
+    signer = Authority(tmp_path).signer("ci@example.org")
+    root = signer["trusted_root"]
+
+    def size(value):
+        return len(json.dumps(value, separators=(",", ":")))
+
+    root["certificateAuthorities"] *= ((1 << 20) - size(root)) // size(root["certificateAuthorities"]) + 1
+    assert len(json.dumps(signer)) > 1 << 20 >= size(root)
+    ok(package.owner.ask("PUT", "effect/user/signers/ci", signer), 200)
+    ok(package.owner.ask("PUT", "user/signers/ci", signer), 201)
+    assert package.owner.get("user/signers")[0]["trusted_root"] == root
+    job = package.scanner.verify(image.attach(KEY.bundle(statement(image.digest))))
+    assert job["signers"][1]["trusted_root"] == root
+
+
 def test_invalid_signers_are_rejected(cluster, tmp_path):
     owner, keyless = Person(cluster), Authority(tmp_path).signer("ci@example.org")
     root = keyless["trusted_root"]
@@ -132,7 +148,7 @@ def test_invalid_signers_are_rejected(cluster, tmp_path):
         (with_root(extra=[]), "trusted_root", "only mediaType"),
         (with_root(tlogs=[KEY.private_pem]), "trusted_root", "private key"),
         (with_root(tlogs=[{}]), "trusted_root", "tlogs[0]"),
-        (with_root(tlogs=["x" * 70000]), "trusted_root", "64 KiB"),
+        (with_root(tlogs=["x" * (1 << 20)]), "trusted_root", "1 MiB"),
         (with_root(certificateAuthorities=[]), "trusted_root", "certificate authority"),
         (with_root(certificateAuthorities=[{"certChain": {"certificates": [{"rawBytes": "AAAA"}]}}]), "trusted_root",
          "certificateAuthorities[0]"),

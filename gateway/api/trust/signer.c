@@ -18,6 +18,7 @@
 #include "gateway/request/worker.h"
 #include "metadb/trust/signers.h"
 #include "proto/base/prefix.h"
+#include "proto/compute/compute.h"
 #include "proto/json/json_arena.h"
 #include "proto/model/base64.h"
 
@@ -25,8 +26,8 @@ constexpr int SIGNER_NAME_MAX = 64;
 constexpr int KEY_TEXT_MAX = 8192;
 constexpr int IDENTITY_MAX = 500;
 constexpr int SOURCE_LIST_MAX = 100;
-constexpr int ROOT_BYTES_MAX = 65536;
-constexpr int ROOT_CERTIFICATES = 64;
+constexpr int ROOT_BYTES_MAX = 1024 * 1024;
+constexpr int ROOT_CERTIFICATES = 2048;
 #define ROOT_TYPE "application/vnd.dev.sigstore.trustedroot"
 #define KEY_BEGIN "-----BEGIN PUBLIC KEY-----"
 #define KEY_END	  "-----END PUBLIC KEY-----"
@@ -171,7 +172,7 @@ static const char *check_root(struct arena *a, json_t *root)
 	if (strstr(text, "PRIVATE KEY") != NULL)
 		return PRIVATE_KEY_REFUSAL;
 	if (strlen(text) > ROOT_BYTES_MAX)
-		return "[too_large] must have at most 64 KiB";
+		return "[too_large] must have at most 1 MiB";
 	if (type == NULL || strncmp(type, ROOT_TYPE, strlen(ROOT_TYPE)) != 0)
 		return "[trusted_root_invalid] must be a Sigstore trusted root, as `cosign "
 		       "trusted-root create` writes it";
@@ -190,14 +191,25 @@ static const char *check_root(struct arena *a, json_t *root)
 	return NULL;
 }
 
+struct root_check {
+	struct arena *arena;
+	json_t *root;
+	const char *problem;
+};
+
+static void run_root_check(void *arg)
+{
+	struct root_check *check = arg;
+
+	check->problem = check_root(check->arena, check->root);
+}
+
 /* Returns NULL, or what is wrong with the value of this field. */
-static const char *check_field(struct arena *a, const char *field, json_t *value)
+static const char *check_field(const char *field, json_t *value)
 {
 	const char *text = json_is_string(value) ? json_string_value(value) : "";
 	size_t len = 0;
 
-	if (strcmp(field, "trusted_root") == 0)
-		return check_root(a, value);
 	if (strcmp(field, "public_key") == 0)
 		return check_public_key(text);
 	while (text[len] > ' ' && text[len] <= '~')
@@ -217,7 +229,7 @@ static const char *check_field(struct arena *a, const char *field, json_t *value
 }
 
 /* Returns NULL, or what is wrong with an entry of this list of a source. */
-static const char *check_source_entry(struct arena *a, const char *list, json_t *entry)
+static const char *check_source_entry(const char *list, json_t *entry)
 {
 	const char *text = json_is_string(entry) ? json_string_value(entry) : "";
 	size_t digits = strspn(text, "0123456789");
@@ -234,7 +246,7 @@ static const char *check_source_entry(struct arena *a, const char *list, json_t 
 		return "[source_id_invalid] must contain numeric IDs as strings, such as "
 		       "\"4242\"";
 	}
-	return check_field(a, list, entry);
+	return check_field(list, entry);
 }
 
 /* The request's parameters were checked for unknown lists. Returns 0, or an error's status. */
@@ -256,7 +268,7 @@ static int check_source(struct request *rq, json_t *source)
 				"[source_list_invalid limit] must be a list of 1 to %d entries",
 				SOURCE_LIST_MAX);
 		for (size_t i = 0; i < json_array_size(list) && problem == NULL; i++)
-			problem = check_source_entry(rq->arena, name, json_array_get(list, i));
+			problem = check_source_entry(name, json_array_get(list, i));
 		if (problem != NULL)
 			return api_json_wrong(rq, "Signer",
 					      arena_printf(rq->arena, "source.%s", name), "%s",
@@ -266,7 +278,7 @@ static int check_source(struct request *rq, json_t *source)
 }
 
 /* Builds the document to store. Returns 0, or the status of an error response. */
-static int read_document(struct request *rq, const json_t *body, const char **out)
+static int await_read_document(struct request *rq, const json_t *body, const char **out)
 {
 	static const struct {
 		const char *name, *type;
@@ -283,7 +295,8 @@ static int read_document(struct request *rq, const json_t *body, const char **ou
 	for (size_t i = 0; i < countof(fields); i++) {
 		json_t *value = json_object_get(body, fields[i].name);
 		bool needed = strcmp(fields[i].type, type) == 0;
-		const char *problem;
+		struct root_check check = {rq->arena, value, NULL};
+		int rc = 0;
 
 		if (needed != (value != NULL))
 			return api_json_wrong(
@@ -294,10 +307,15 @@ static int read_document(struct request *rq, const json_t *body, const char **ou
 				type);
 		if (!needed)
 			continue;
-		problem = check_field(rq->arena, fields[i].name, value);
-		if (problem != NULL)
+		if (strcmp(fields[i].name, "trusted_root") == 0)
+			rc = await_compute(rq->body.len, run_root_check, &check);
+		else
+			check.problem = check_field(fields[i].name, value);
+		if (rc < 0)
+			return reply_failure(rq, rc, "checking a trusted root");
+		if (check.problem != NULL)
 			return api_json_wrong(rq, "Signer", fields[i].name, "%s",
-					      reply_constant(rq, problem));
+					      reply_constant(rq, check.problem));
 		json_object_set(document, fields[i].name, value);
 	}
 	if (!json_is_null(source) && strcmp(type, "keyless") != 0)
@@ -319,23 +337,20 @@ int api_signer_list(struct request *rq)
 {
 	struct retention_owner of = {};
 	struct api_page page;
-	const char *text;
-	json_t *all, *list;
+	struct signer_page found;
 	int rc, status = api_page_read(rq, &page);
 
 	if (status == 0)
 		status = await_api_owner(rq, &of);
 	if (status != 0)
 		return status;
-	rc = await_signers(rq->worker->metadb, rq->arena, of.account_id, &text);
+	rc = await_signers(rq->worker->metadb, rq->arena, of.account_id, page.offset, page.size,
+			   &found);
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing signers");
-	all = arena_own_json(rq->arena, json_loads(text, 0, NULL));
-	list = json_array();
-	for (int64_t i = page.offset;
-	     i < (int64_t)json_array_size(all) && i < page.offset + page.size; i++)
-		json_array_append(list, json_array_get(all, (size_t)i));
-	return api_page_reply(rq, &page, list, (int64_t)json_array_size(all));
+	api_page_link(rq, &page, found.total);
+	return await_api_json_reply_text(rq, 200,
+					 (struct slice){found.json, strlen(found.json)});
 }
 
 int api_signer_get(struct request *rq)
@@ -373,7 +388,7 @@ int api_signer_put(struct request *rq)
 		status = api_params_unchanged(rq, "name", name,
 					      "Create another signer to use another name.");
 	if (status == 0)
-		status = read_document(rq, body, &document);
+		status = await_read_document(rq, body, &document);
 	if (status != 0)
 		return status;
 	rc = await_signer_put(rq->worker->metadb, rq->arena, &who, of.account_id, name,
