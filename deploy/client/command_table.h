@@ -659,13 +659,16 @@ COMMAND("kubernetes delete AUDIENCE [--issuer URL] [--dry-run]",
 COMMAND("issuer list", "lists the OpenID Connect providers", issuer_list, "$ issuer list")
 COMMAND("issuer show ID", "shows a provider with its rules", issuer_show, "$ issuer show 1")
 COMMAND("issuer add URL --audience TEXT [--rules FILE] [--keys FILE]",
-	"registers an OpenID Connect provider", issuer_add,
+	"registers an OpenID Connect provider, and tests it", issuer_add,
 	ISSUER_OPTIONS "$ issuer add https://id.example.org --audience packhouse")
-COMMAND("issuer set ID [--audience TEXT] [--rules FILE] [--keys FILE] [--enabled STATE] "
-	"[--dry-run]",
+COMMAND("issuer set ID [--issuer URL] [--audience TEXT] [--rules FILE] [--keys FILE] "
+	"[--enabled STATE] [--dry-run]",
 	"changes the given settings of a provider", issuer_set,
 	ISSUER_OPTIONS "--enabled on or off\n"
+		       "--issuer the corrected URL of the provider\n"
 		       "$ issuer set 1 --rules rules.json")
+COMMAND("issuer test ID", "fetches a provider's discovery document and keys", issuer_test,
+	"$ issuer test 1")
 COMMAND("issuer delete ID [--dry-run]",
 	"deletes a provider, and revokes the tokens and sessions obtained through it",
 	issuer_remove, "$ issuer delete 1")

@@ -92,25 +92,28 @@ static void keep(struct worker *w, const struct issuer *i, const struct issuer_e
 }
 
 int await_issuer_description(struct worker *w, struct arena *a, const struct issuer *i,
-			     json_t **out)
+			     json_t **out, const char **why)
 {
 	size_t len = strlen(i->url);
 	const char *slash = len > 0 && i->url[len - 1] == '/' ? "" : "/";
-	const char *issuer, *why = "the document is for a different issuer";
+	const char *issuer;
 	struct slice text;
 	int rc;
 
+	*out = NULL;
 	rc = await_fetch(w->outgoing, a,
 			 arena_printf(a, "%s%s.well-known/openid-configuration", i->url, slash),
-			 DESCRIPTION_MAX, &text);
+			 DESCRIPTION_MAX, &text, why);
 	if (rc < 0)
 		return rc;
-	if (strict_json_object(a, text.data, text.len, DESCRIPTION_VALUES, out, &why) == 0) {
+	if (strict_json_object(a, text.data, text.len, DESCRIPTION_VALUES, out, why) == 0) {
 		issuer = strict_json_text(*out, "issuer");
 		if (issuer != NULL && strcmp(issuer, i->url) == 0)
 			return 0;
+		*why = "the document is for a different issuer";
 	}
-	log_warn("invalid OIDC discovery document", "issuer=\"%s\" why=\"%s\"", i->url, why);
+	log_warn("invalid OIDC discovery document", "issuer=\"%s\" why=\"%s\"", i->url, *why);
+	*why = arena_printf(a, "invalid discovery document: %s", *why);
 	return ERR_UNAVAILABLE;
 }
 
@@ -127,11 +130,11 @@ static bool lists(const json_t *description, const char *member, const char *val
 
 json_t *await_issuer_renewal_offer(struct worker *w, struct arena *a, const struct issuer *i)
 {
-	const char *token_url;
+	const char *token_url, *why;
 	bool offline, is_gitea;
 	json_t *json;
 
-	if (await_issuer_description(w, a, i, &json) < 0)
+	if (await_issuer_description(w, a, i, &json, &why) < 0)
 		return NULL;
 	offline = lists(json, "scopes_supported", "offline_access");
 	token_url = strict_json_text(json, "token_endpoint");
@@ -156,20 +159,24 @@ static bool posts_secret(const json_t *description)
 	       !lists(description, methods, "client_secret_basic");
 }
 
-static int await_described(struct worker *w, struct arena *a, const struct issuer *i,
-			   struct issuer_endpoints *out)
+bool issuer_endpoints_read(const json_t *json, struct issuer_endpoints *out)
 {
-	json_t *json;
-	int rc = await_issuer_description(w, a, i, &json);
-
-	if (rc < 0)
-		return rc;
 	out->authorization = strict_json_text(json, "authorization_endpoint");
 	out->token = strict_json_text(json, "token_endpoint");
 	out->post = posts_secret(json);
-	if (out->authorization != NULL && out->token != NULL &&
-	    fetch_url_allowed(out->authorization) && fetch_url_allowed(out->token))
-		return 0;
+	return out->authorization != NULL && out->token != NULL &&
+	       fetch_url_allowed(out->authorization) && fetch_url_allowed(out->token);
+}
+
+static int await_described(struct worker *w, struct arena *a, const struct issuer *i,
+			   struct issuer_endpoints *out)
+{
+	const char *why;
+	json_t *json;
+	int rc = await_issuer_description(w, a, i, &json, &why);
+
+	if (rc < 0 || issuer_endpoints_read(json, out))
+		return rc;
 	log_warn("OIDC discovery document has no usable authorization or token endpoint",
 		 "issuer=\"%s\"", i->url);
 	return ERR_UNAVAILABLE;

@@ -13,11 +13,11 @@
 #include "metadb/credentials/identities.h"
 
 /*
- * The document, in the arena. ERR_UNAVAILABLE: it cannot be fetched or describes another
- * issuer; the log says why. -ECANCELED.
+ * The document, in the arena. ERR_UNAVAILABLE: it cannot be fetched, or it describes
+ * another issuer and is in *out; the log and *why say why. -ECANCELED.
  */
 int await_issuer_description(struct worker *w, struct arena *a, const struct issuer *i,
-			     json_t **out) MUST_CHECK;
+			     json_t **out, const char **why) MUST_CHECK;
 
 /*
  * The columns of issuer_sign_in with which the issuer renews sign-ins, in the arena. NULL if
@@ -36,6 +36,8 @@ struct issuer_endpoints {
 	const char *token;
 	bool post; /* the client secret goes into the form, not into Basic */
 };
+/* False: the document has no usable ones. */
+bool issuer_endpoints_read(const json_t *json, struct issuer_endpoints *out);
 /*
  * The endpoints in the issuer's settings, otherwise those of its metadata. ERR_UNAVAILABLE,
  * -ECANCELED.

@@ -112,22 +112,23 @@ static struct entry *entry_for(struct issuer_keys *k, const struct issuer *i)
 
 /* The address of the keys, from the issuer's metadata. */
 static int await_keys_url(struct worker *w, struct arena *a, const struct issuer *i,
-			  const char **out)
+			  const char **out, const char **why)
 {
 	json_t *json;
-	int rc = await_issuer_description(w, a, i, &json);
+	int rc = await_issuer_description(w, a, i, &json, why);
 
 	if (rc < 0)
 		return rc;
 	*out = strict_json_text(json, "jwks_uri");
 	if (*out != NULL)
 		return 0;
+	*why = "the discovery document has no jwks_uri";
 	log_warn("OIDC discovery document has no jwks_uri", "issuer=\"%s\"", i->url);
 	return ERR_UNAVAILABLE;
 }
 
 static int await_keys_text(struct worker *w, struct arena *a, const struct issuer *i,
-			   struct slice *out)
+			   struct slice *out, const char **why)
 {
 	const char *url = i->jwks_url;
 	int rc;
@@ -137,11 +138,24 @@ static int await_keys_text(struct worker *w, struct arena *a, const struct issue
 		return 0;
 	}
 	if (*url == '\0') {
-		rc = await_keys_url(w, a, i, &url);
+		rc = await_keys_url(w, a, i, &url, why);
 		if (rc < 0)
 			return rc;
 	}
-	return await_fetch(w->outgoing, a, url, JWKS_TEXT_MAX, out);
+	return await_fetch(w->outgoing, a, url, JWKS_TEXT_MAX, out, why);
+}
+
+int await_issuer_keys_fetch(struct worker *w, struct arena *a, const struct issuer *i,
+			    struct jwks **out, const char **why)
+{
+	struct slice text;
+	int rc = await_keys_text(w, a, i, &text, why);
+
+	if (rc < 0 || jwks_parse(a, text.data, text.len, out, why) >= 0)
+		return rc;
+	log_warn("cannot use the issuer's key set", "issuer=\"%s\" why=\"%s\"", i->url, *why);
+	*why = arena_printf(a, "invalid key set: %s", *why);
+	return ERR_UNAVAILABLE;
 }
 
 static void wake_all(struct entry *e)
@@ -159,18 +173,12 @@ static int await_load(struct worker *w, const struct issuer *i, struct entry *e)
 {
 	struct arena *a = arena_new();
 	const char *why = "";
-	struct jwks *set;
-	struct slice text;
+	struct jwks *set = NULL;
 	int rc;
 
 	e->busy = true;
 	e->tried_ms = clock_now_ms();
-	rc = await_keys_text(w, a, i, &text);
-	if (rc == 0 && jwks_parse(a, text.data, text.len, &set, &why) < 0) {
-		log_warn("cannot use the issuer's key set", "issuer=\"%s\" why=\"%s\"", i->url,
-			 why);
-		rc = ERR_UNAVAILABLE;
-	}
+	rc = await_issuer_keys_fetch(w, a, i, &set, &why);
 	arena_free(a);
 	if (rc == 0 && e->version == i->version) {
 		jwks_free(e->set);

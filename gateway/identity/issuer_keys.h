@@ -17,6 +17,10 @@ struct issuer_keys;
 struct issuer_keys *issuer_keys_new(void);
 void issuer_keys_free(struct issuer_keys *k);
 
+/* Bypasses the cache. The caller frees the set. ERR_UNAVAILABLE sets *why. -ECANCELED. */
+int await_issuer_keys_fetch(struct worker *w, struct arena *a, const struct issuer *i,
+			    struct jwks **out, const char **why) MUST_CHECK;
+
 /*
  * Verifies the token's signature. ERR_DENIED: it is invalid, or ERR_NOT_FOUND: its key is
  * unknown; *why then has a part of a sentence. ERR_UNAVAILABLE: the keys cannot be fetched.

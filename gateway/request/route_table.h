@@ -687,6 +687,7 @@ ROUTE(POST,   "/api/v3/admin/directories/{id}/test", SITE_ADMIN,      api_direct
 ROUTE(POST,   "/api/v3/admin/directories/{id}/sync", SITE_ADMIN,      api_directory_sync)
 ROUTE(GET,    "/api/v3/admin/issuers",              SITE_ADMIN,      api_issuer_list, READS_CONFIG | AUDITORS)
 ROUTE(POST,   "/api/v3/admin/issuers",              SITE_ADMIN,      api_issuer_create, CHANGES_CONFIG)
+ROUTE(POST,   "/api/v3/admin/issuers/test",         SITE_ADMIN,      api_issuer_test)
 ROUTE(GET,    "/api/v3/admin/issuers/{id}",         SITE_ADMIN,      api_issuer_get, AUDITORS)
 ROUTE(PATCH,  "/api/v3/admin/issuers/{id}",         SITE_ADMIN,      api_issuer_patch, CHANGES_CONFIG | HAS_EFFECT)
 ROUTE(DELETE, "/api/v3/admin/issuers/{id}",         SITE_ADMIN,      api_issuer_delete, CHANGES_CONFIG | HAS_DRY_RUN | HAS_EFFECT)

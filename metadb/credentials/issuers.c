@@ -114,13 +114,14 @@ int await_issuer_create(struct metadb *db, const struct actor *who, const json_t
 int await_issuer_change(struct metadb *db, const struct actor *who, int64_t id, int64_t version,
 			const json_t *fields)
 {
-	static const int answer[] = {0, ERR_NOT_FOUND, ERR_PRECONDITION, ERR_CONFLICT};
+	static const int answer[] = {0,		 ERR_NOT_FOUND, ERR_PRECONDITION, ERR_CONFLICT,
+				     ERR_DENIED, -EEXIST};
 
 	return await_db_status(db,
 			       DB_WRITE("SELECT issuer_update(" ACTOR_SQL
 					", $5, $6, $7::jsonb)",
 					who, id, version, fields),
-			       answer, 4);
+			       answer, countof(answer));
 }
 
 int await_issuer_delete(struct metadb *db, const struct actor *who, int64_t id)

@@ -45,8 +45,9 @@ int await_issuer_get(struct metadb *db, struct arena *a, int64_t id, json_t **ou
  * there is an issuer with this URL and audience. */
 int await_issuer_create(struct metadb *db, const struct actor *who, const json_t *fields,
 			int64_t *id) MUST_CHECK;
-/* Changes the given columns, except the URL. ERR_PRECONDITION: somebody else has changed it
- * since `version`, the row's `_version`. ERR_CONFLICT: as above. ERR_NOT_FOUND. */
+/* Changes the given columns; the URL is `new_url`. ERR_PRECONDITION: somebody else has changed
+ * it since `version`, the row's `_version`. ERR_CONFLICT: as above. ERR_NOT_FOUND. ERR_DENIED:
+ * something is bound to the old URL. -EEXIST: another issuer has the sign-in at the new one. */
 int await_issuer_change(struct metadb *db, const struct actor *who, int64_t id, int64_t version,
 			const json_t *fields) MUST_CHECK;
 int await_issuer_delete(struct metadb *db, const struct actor *who, int64_t id) MUST_CHECK;

@@ -39,16 +39,16 @@ bool fetch_restrict(struct outgoing_request *request)
 /* Returns the response's status if it is at most `max_status`, and otherwise an error. */
 static int await_request(struct outgoing *client, struct arena *a,
 			 struct outgoing_request *request, int max_status, size_t max,
-			 struct slice *out)
+			 struct slice *out, const char **why)
 {
 	struct outgoing_response *r;
 	int rc;
 
 	*out = (struct slice){"", 0};
 	if (!fetch_restrict(request)) {
-		log_warn("outgoing request failed",
-			 "url=\"%s\" why=\"the URL must use https or a loopback host\"",
-			 request->url);
+		*why = "the URL must use https or a loopback host";
+		log_warn("outgoing request failed", "url=\"%s\" why=\"%s\"", request->url,
+			 *why);
 		return ERR_UNAVAILABLE;
 	}
 	rc = await_outgoing(client, a, request, &r);
@@ -60,24 +60,26 @@ static int await_request(struct outgoing *client, struct arena *a,
 		return r->status;
 	log_warn("outgoing request failed", "url=\"%s\" status=%d why=\"%s\"", request->url,
 		 r->status, r->reason);
+	*why = rc == 0 ? arena_printf(a, "status %d", r->status) : r->reason;
 	return ERR_UNAVAILABLE;
 }
 
 int await_fetch(struct outgoing *client, struct arena *a, const char *url, size_t max,
-		struct slice *out)
+		struct slice *out, const char **why)
 {
 	static const char *const headers[] = {"Accept: application/json", NULL};
 	struct outgoing_request request = {
 		.url = url, .headers = headers, .total_ms = FETCH_TIMEOUT_MS};
 	struct slice body;
-	int rc = await_request(client, a, &request, 200, max, &body);
-	const char *why;
+	int rc = await_request(client, a, &request, 200, max, &body, why);
 
-	if (rc < 0)
+	if (rc == -ECANCELED)
 		return rc;
-	if (plain_text(a, body.data, body.len, out, &why) == 0)
+	if (rc >= 0 && plain_text(a, body.data, body.len, out, why) == 0)
 		return 0;
-	log_warn("outgoing request failed", "url=\"%s\" why=\"%s\"", url, why);
+	if (rc >= 0)
+		log_warn("outgoing request failed", "url=\"%s\" why=\"%s\"", url, *why);
+	*why = arena_printf(a, "%s: %s", url, *why);
 	return ERR_UNAVAILABLE;
 }
 
@@ -94,6 +96,7 @@ int await_fetch_form(struct outgoing *client, struct arena *a, const char *url,
 					   .password = form->password,
 					   .total_ms = form->timeout_ms,
 					   .body = {form->body, strlen(form->body)}};
+	const char *why;
 
-	return await_request(client, a, &request, 499, max, out);
+	return await_request(client, a, &request, 499, max, out, &why);
 }

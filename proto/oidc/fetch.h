@@ -22,10 +22,10 @@ bool fetch_restrict(struct outgoing_request *request) MUST_CHECK;
 
 /*
  * GET: the body of a 200, in the arena, at most `max` bytes. ERR_UNAVAILABLE: another answer,
- * none in time, or a longer one; the log says why.
+ * none in time, or a longer one; the log and *why say why.
  */
 int await_fetch(struct outgoing *client, struct arena *a, const char *url, size_t max,
-		struct slice *out) MUST_CHECK;
+		struct slice *out, const char **why) MUST_CHECK;
 
 struct fetch_form {
 	const char *body; /* application/x-www-form-urlencoded */

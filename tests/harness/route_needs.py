@@ -406,6 +406,7 @@ ROUTES = {
     "/api/v3/admin/directories/{id}/test": {"POST": ("site", 404)},
     "/api/v3/admin/directories/{id}/sync": {"POST": ("site", 404)},
     "/api/v3/admin/issuers": {"GET": ("site", 200), "POST": ("site", 422)},
+    "/api/v3/admin/issuers/test": {"POST": ("site", 422)},
     "/api/v3/admin/issuers/{id}": {"GET": ("site", 404), "PATCH": ("site", 404), "DELETE": ("site", 404)},
     "/api/v3/admin/issuers/{id}/sign-in": {"GET": ("site", 404), "PUT": ("site", 404), "DELETE": ("site", 404)},
     "/api/v3/admin/issuers/{id}/sign-in/settings": {"PATCH": ("site", 404)},

@@ -8,6 +8,7 @@
 #define ISSUERS "admin/issuers"
 
 static const struct option_field SETTINGS[] = {
+	{"--issuer", "issuer", FIELD_TEXT},
 	{"--audience", "audience", FIELD_TEXT},
 	{"--rules", "rules", FIELD_JSON_FILE_OR_NONE},
 	{"--keys", "jwks", FIELD_JSON_FILE_OR_NONE},
@@ -51,6 +52,19 @@ static json_t *warn_of_hidden_rules(json_t *issuer)
 	return issuer;
 }
 
+/* A provider may be registered before it runs, so a failed test does not fail the command. */
+static json_t *warn_if_test_fails(json_t *issuer)
+{
+	struct response r =
+		http_try("POST", ISSUERS "/test", pack("{sO}", "id", member(issuer, "id")), 0);
+
+	if (r.status == 422)
+		notice("packhouse: warning: %s Use `packhouse issuer set %s --issuer URL` to "
+		       "correct the URL.",
+		       error_message(&r), text_at(issuer, "id"));
+	return issuer;
+}
+
 void issuer_list(void)
 {
 	show_list(get_all(ISSUERS),
@@ -79,7 +93,7 @@ void issuer_add(void)
 
 	json_object_set(body, "issuer", pack("s", operand(0)));
 	label_field("issuer", "URL");
-	issuer = warn_of_hidden_rules(request("POST", ISSUERS, body));
+	issuer = warn_if_test_fails(warn_of_hidden_rules(request("POST", ISSUERS, body)));
 	show_result(issuer, "added the issuer %s", text_at(issuer, "id"));
 }
 
@@ -101,9 +115,19 @@ void issuer_set(void)
 {
 	json_t *body = with_rule_list(changed_fields(SETTINGS));
 	const char *revocation = json_is_false(member(body, "enabled")) ? "disabled" : NULL;
+	json_t *issuer = warn_of_hidden_rules(change_issuer("PATCH", body, revocation));
 
-	show_result(warn_of_hidden_rules(change_issuer("PATCH", body, revocation)),
-		    "updated the issuer %s", operand(0));
+	if (option("--issuer") != NULL || option("--keys") != NULL)
+		warn_if_test_fails(issuer);
+	show_result(issuer, "updated the issuer %s", operand(0));
+}
+
+void issuer_test(void)
+{
+	json_t *issuer = get(issuer_path());
+
+	request("POST", ISSUERS "/test", pack("{sO}", "id", member(issuer, "id")));
+	show_result(issuer, "ok: the issuer %s passed the test", text_at(issuer, "issuer"));
 }
 
 void issuer_remove(void)

@@ -199,10 +199,7 @@ static int await_store(struct request *rq, bool partial)
 		rc = await_issuer_sign_in_set(rq->worker->metadb, rq->arena, &who, id, fields,
 					      secret, partial);
 	if (rc == ERR_CONFLICT)
-		return reply_api_error(rq, 409,
-				       "[issuer_url_in_use] Users already sign in through "
-				       "another issuer with this URL; remove its sign-in "
-				       "settings first");
+		return issuer_refuse_url_in_use(rq);
 	if (rc < 0)
 		return api_failure(rq, rc, "configuring single sign-on for an issuer");
 	return await_reply_sign_in(rq, id);

@@ -8,14 +8,16 @@
 
 #include "gateway/api/tokens/token.h"
 #include "gateway/auth/auth.h"
+#include "gateway/identity/issuer_description.h"
+#include "gateway/identity/issuer_keys.h"
 #include "gateway/identity/jwks.h"
 #include "gateway/identity/oidc_rules.h"
 #include "gateway/request/handlers.h"
 #include "gateway/request/json.h"
-#include "gateway/request/params.h"
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "gateway/text/json_print.h"
+#include "metadb/credentials/identities.h"
 #include "metadb/credentials/issuers.h"
 #include "proto/base/prefix.h"
 #include "proto/json/json_arena.h"
@@ -29,6 +31,30 @@
 static int refuse_field(struct request *rq, const char *field, const char *why)
 {
 	return api_json_refuse(rq, RESOURCE, field, "custom", why);
+}
+
+static bool is_issuer_url(const char *url)
+{
+	return url != NULL && fetch_url_allowed(url) && strlen(url) <= ISSUER_URL_MAX;
+}
+
+static int refuse_url(struct request *rq)
+{
+	return refuse_field(rq, "issuer", "[https_required] must be an https URL");
+}
+
+/* The URL after the request. `current` is NULL for a new issuer. */
+static const char *url_of(const json_t *body, const json_t *current)
+{
+	const char *url = strict_json_text(body, "issuer");
+
+	return url != NULL && *url != '\0' ? url : strict_json_text(current, "issuer");
+}
+
+static bool changes_url(const json_t *body, const json_t *current)
+{
+	return current != NULL &&
+	       strcmp(url_of(body, current), row_text(current, "issuer")) != 0;
 }
 
 /* A JSON value as text to store; NULL: it is longer than `max`. */
@@ -164,7 +190,7 @@ static int await_read_rules(struct request *rq, const json_t *rules, json_t *fie
 /* Pods must not send the registry a token that their cluster's API server also accepts. */
 static int check_pod_audience(struct request *rq, const json_t *body, const json_t *current)
 {
-	const char *url = strict_json_text(current != NULL ? current : body, "issuer");
+	const char *url = url_of(body, current);
 	const char *audience = strict_json_text(body, "audience");
 	json_t *rules = json_object_get(body, "rules"), *rule;
 	size_t i;
@@ -188,10 +214,15 @@ static int check_pod_audience(struct request *rq, const json_t *body, const json
 static int await_refuse_open_rule(struct request *rq, const json_t *body, const json_t *current,
 				  int64_t id)
 {
-	const char *url = strict_json_text(current != NULL ? current : body, "issuer");
+	const char *url = url_of(body, current);
 	const json_t *rules = json_object_get(body, "rules");
-	int rc = rules == NULL ? 0 : await_issuer_open_rule(rq->worker->metadb, url, rules, id);
+	int rc;
 
+	if (changes_url(body, current)) { /* all rules are new at this URL */
+		rules = rules ?: json_object_get(current, "rules");
+		id = 0;
+	}
+	rc = rules == NULL ? 0 : await_issuer_open_rule(rq->worker->metadb, url, rules, id);
 	if (rc <= 0)
 		return rc < 0 ? reply_failure(rq, rc, "checking an issuer's rules") : 0;
 	return refuse_field(rq, arena_printf(rq->arena, "rules[%d].match", rc - 1),
@@ -266,8 +297,8 @@ int api_issuer_create(struct request *rq)
 	url = api_json_text(rq, body, RESOURCE, "issuer", true, &status);
 	if (status != 0)
 		return status;
-	if (!fetch_url_allowed(url) || strlen(url) > ISSUER_URL_MAX)
-		return refuse_field(rq, "issuer", "[https_required] must be an https URL");
+	if (!is_issuer_url(url))
+		return refuse_url(rq);
 	status = await_read_issuer(rq, body, NULL, &fields);
 	if (status != 0)
 		return status;
@@ -288,6 +319,14 @@ int api_issuer_get(struct request *rq)
 	return status != 0 ? status : await_reply_issuer(rq, 200, id);
 }
 
+int issuer_refuse_url_in_use(struct request *rq)
+{
+	return reply_api_error(
+		rq, 409,
+		"[issuer_url_in_use] Users already sign in through another issuer "
+		"with this URL; remove its sign-in settings first");
+}
+
 int api_issuer_patch(struct request *rq)
 {
 	struct actor who = auth_actor(rq);
@@ -303,17 +342,25 @@ int api_issuer_patch(struct request *rq)
 	rc = await_issuer_get(rq->worker->metadb, rq->arena, id, &current);
 	if (rc < 0)
 		return api_failure(rq, rc, "looking up an issuer");
-	status = api_params_unchanged(rq, "issuer", row_text(current, "issuer"),
-				      "create another issuer, and delete this one");
-	if (status == 0)
-		status = await_read_issuer(rq, body, current, &fields);
+	if (changes_url(body, current) && !is_issuer_url(url_of(body, current)))
+		return refuse_url(rq);
+	status = await_read_issuer(rq, body, current, &fields);
 	if (status != 0)
 		return status;
+	json_object_set_new(fields, "new_url", json_string(url_of(body, current)));
 	rc = await_issuer_change(rq->worker->metadb, &who, id, row_int(current, "_version"),
 				 fields);
 	if (rc == ERR_CONFLICT)
 		return refuse_field(rq, "audience",
 				    "[value_taken] is used by another issuer with this URL");
+	if (rc == ERR_DENIED)
+		return refuse_field(
+			rq, "issuer",
+			"[issuer_url_bound] cannot be changed, because identities, "
+			"group mappings, organizations or the IDs of repositories are "
+			"bound to this provider; add another issuer instead");
+	if (rc == -EEXIST)
+		return issuer_refuse_url_in_use(rq);
 	if (rc == ERR_PRECONDITION)
 		return reply_api_error(
 			rq, 409,
@@ -332,4 +379,70 @@ int api_issuer_delete(struct request *rq)
 		return status;
 	rc = await_issuer_delete(rq->worker->metadb, &who, id);
 	return rc < 0 ? api_failure(rq, rc, "deleting an issuer") : reply(rq, 204);
+}
+
+/* Makes the requests that verifying a token needs and, with `signs_in`, starting a sign-in. */
+static int await_test(struct request *rq, const struct issuer *i, bool signs_in)
+{
+	struct issuer_endpoints endpoints;
+	const char *why = "", *named;
+	struct jwks *keys = NULL;
+	json_t *document = NULL;
+	int rc = 0;
+
+	if (signs_in || (*i->jwks == '\0' && *i->jwks_url == '\0'))
+		rc = await_issuer_description(rq->worker, rq->arena, i, &document, &why);
+	named = strict_json_text(document, "issuer");
+	if (rc < 0 && is_issuer_url(named))
+		return refuse_field(
+			rq, "issuer",
+			reply_message(rq,
+				      "[issuer_url_differs url] The provider's own URL is %s, "
+				      "and the issuer URL must match it exactly.",
+				      named));
+	if (rc == 0 && signs_in && !issuer_endpoints_read(document, &endpoints))
+		return refuse_field(
+			rq, "issuer",
+			reply_message(
+				rq, "[issuer_without_sign_in] The provider offers no sign-in: "
+				    "its discovery document lacks an https authorization "
+				    "or token endpoint."));
+	if (rc == 0)
+		rc = await_issuer_keys_fetch(rq->worker, rq->arena, i, &keys, &why);
+	jwks_free(keys);
+	if (rc == ERR_UNAVAILABLE)
+		return refuse_field(
+			rq, "issuer",
+			reply_message(
+				rq,
+				"[issuer_test_failed detail] The provider cannot be used "
+				"(%s). Check the URL, and that the gateways can reach it.",
+				why));
+	return rc < 0 ? reply_failure(rq, rc, "testing an issuer") : reply(rq, 204);
+}
+
+int api_issuer_test(struct request *rq)
+{
+	struct metadb *db = rq->worker->metadb;
+	struct issuer issuer = {.jwks = "", .jwks_url = ""};
+	json_t *body, *sign_in = NULL;
+	int rc = 0, status = await_api_json(rq, &body);
+	int64_t id;
+
+	if (status != 0)
+		return status;
+	id = json_integer_value(json_object_get(body, "id"));
+	if (id != 0)
+		rc = await_issuer_find(db, rq->arena, id, NULL, &issuer);
+	if (rc < 0)
+		return api_failure(rq, rc, "looking up an issuer");
+	if (id != 0 && (rc = await_issuer_sign_in_get(db, rq->arena, id, &sign_in)) < 0 &&
+	    rc != ERR_NOT_FOUND)
+		return reply_failure(rq, rc, "looking up an issuer");
+	issuer.url = strict_json_text(body, "issuer") ?: issuer.url;
+	if (!is_issuer_url(issuer.url))
+		return refuse_url(rq);
+	return await_test(rq, &issuer,
+			  id != 0 && rc == 0 ? strict_json_text(sign_in, "token_url") == NULL
+					     : json_is_true(json_object_get(body, "sign_in")));
 }

@@ -10,3 +10,5 @@
  */
 int await_refuse_claim_exclusions(struct request *rq, const json_t *body, const char *resource,
 				  const char *field, struct claim_rules_owner of) MUST_CHECK;
+/* Responds with 409. */
+int issuer_refuse_url_in_use(struct request *rq);

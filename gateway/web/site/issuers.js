@@ -36,8 +36,26 @@ const keysField = keys => [
 	el("p", {class: "quiet"}, i.keysWhy),
 ];
 
+/**
+ * Returns a function that tests a provider before a dialog saves it. The provider may not run yet, so settings that
+ * have just failed are accepted when they are submitted again.
+ */
+function tester() {
+	let failed = "";
+	return async (/** @type {{id?: number, issuer?: string, sign_in?: boolean}} */ body) => {
+		if (failed === JSON.stringify(body)) return;
+		await admin("admin/issuers/test", {method: "POST", body}).catch(error => {
+			const [reason] = error.errors ?? [];
+			if (!reason?.message_code?.startsWith("issuer_")) throw error;
+			failed = JSON.stringify(body);
+			throw new ApiError(i.testFailed(reason.text || reason.message), error.status);
+		});
+	};
+}
+
 /** Registers a Kubernetes cluster: an issuer with one robot rule. */
 function addCluster() {
+	const test = tester();
 	const fields = el(
 		"div",
 		{class: "content"},
@@ -58,17 +76,19 @@ function addCluster() {
 			jwks: parseJson(valueOf(fields, "keys"), i.keysWrong),
 			rules: [{match, robot: valueOf(fields, "robot").replace("/", "+")}],
 		};
+		if (!body.jwks) await test({issuer: body.issuer});
 		return admin("admin/issuers", {method: "POST", body});
 	});
 }
 
 /** @param {Api.Issuer} [issuer] a new one without it */
 function edit(issuer) {
+	const test = tester();
 	const fields = el(
 		"div",
 		{class: "content"},
-		!issuer &&
-			field("issuer", i.issuerUrl, {type: "url", required: true, placeholder: "https://login.example.org"}),
+		field("issuer", i.issuerUrl, {type: "url", required: true, value: issuer?.issuer,
+			placeholder: "https://login.example.org"}),
 		field("audience", i.audience, {required: true, value: issuer?.audience ?? location.host}),
 		el("p", {class: "quiet"}, i.audienceWhy),
 		field(
@@ -87,12 +107,15 @@ function edit(issuer) {
 	);
 	showDialog(issuer ? issuer.issuer : i.newIssuer, fields, issuer ? a.save : i.addIssuer, async () => {
 		const keys = issuer?.jwks ? parseJson(valueOf(fields, "keys"), i.keysWrong) : null;
+		const url = valueOf(fields, "issuer");
 		const body = {
+			...(url !== issuer?.issuer && {issuer: url}),
 			audience: valueOf(fields, "audience"),
 			rules: parseJson(valueOf(fields, "rules"), i.rulesWrong) ?? [],
 			...(JSON.stringify(keys) === JSON.stringify(issuer?.jwks ?? null) ? {} : {jwks: keys}),
 		};
-		if (!issuer) return admin("admin/issuers", {method: "POST", body: {...body, issuer: valueOf(fields, "issuer")}});
+		if (body.issuer) await test({id: issuer?.id, issuer: url});
+		if (!issuer) return admin("admin/issuers", {method: "POST", body});
 		const {data: stored} = await admin(`admin/issuers/${issuer.id}`);
 		if (stored.audience !== issuer.audience || JSON.stringify(stored.rules) !== JSON.stringify(issuer.rules))
 			throw new ApiError(i.changed, 409);
@@ -134,6 +157,7 @@ async function editSignIn(issuer) {
 	const path = `admin/issuers/${issuer.id}/sign-in`,
 		now = (await api(path).catch(nullIfNotFound))?.data;
 	const renewal = renewalFields(now),
+		test = tester(),
 		match = JSON.stringify(now?.creates?.match);
 	let links = now?.links ?? "",
 		verifies = now?.verifies_email ?? false,
@@ -215,8 +239,9 @@ async function editSignIn(issuer) {
 		el("p", {class: "quiet"}, i.verifiesWhy),
 		renewal.nodes,
 	);
-	await showDialog(i.signInBy(issuer.issuer), fields, a.save, () => {
+	await showDialog(i.signInBy(issuer.issuer), fields, a.save, async () => {
 		const secret = valueOf(fields, "secret");
+		await test({id: issuer.id, sign_in: true});
 		return admin(now ? `${path}/settings` : path, {
 			method: now ? "PATCH" : "PUT",
 			body: renewal.add({

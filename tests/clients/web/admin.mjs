@@ -110,7 +110,7 @@ await tests({
 				await go(other, page.url());
 				for (const tab of [page, other]) {
 					await tab.click(`${row} summary`);
-					await tab.click(`${row} >> text=Edit audience and rules`);
+					await tab.click(`${row} >> text=Edit URL, audience and rules`);
 				}
 				const added = {match: {repository_owner_id: "7"}, repository: `${org}/api`, packages: "read"};
 				await other.fill("#rules", JSON.stringify([...JSON.parse(await other.inputValue("#rules")), added]));
@@ -150,6 +150,7 @@ await tests({
 				assert.deepEqual((await changed).postDataJSON().creates, creates);
 
 				await page.click("text=Add cluster");
+				await page.fill("#issuer", given.issuer);
 				await page.fill("#audience", "production");
 				await page.fill("#robot", `${org}/pods`);
 				await page.fill("#namespaces", "Shop; web");

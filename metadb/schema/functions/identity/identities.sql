@@ -45,8 +45,18 @@ BEGIN
 	RETURN i.id;
 END $$;
 
--- Updates an issuer. Disabling it ends its sessions. 0 done, 1 no such issuer, 2 it was changed after p_version,
--- 3 another issuer has the same URL and audience.
+-- Whether a change of the URL would hand subjects or groups to another provider, or lose the IDs that CI jobs are bound
+-- to. URLs that differ only in a trailing slash have the same discovery document, and so the same provider.
+CREATE OR REPLACE FUNCTION issuer_url_bound(p_issuer issuer, p_url text) RETURNS boolean LANGUAGE sql STABLE AS $$
+	SELECT EXISTS (SELECT FROM ci_identity c WHERE c.issuer = p_issuer.url)
+		OR rtrim(p_issuer.url, '/') <> rtrim(p_url, '/') AND p_issuer.id IN (
+			SELECT issuer_id FROM account_identity UNION ALL SELECT issuer_id FROM identity_request
+			UNION ALL SELECT issuer_id FROM group_mapping UNION ALL SELECT issuer_id FROM organization_sso)
+$$;
+
+-- Updates an issuer. Disabling it or changing its URL ends its sessions and tokens. 0 done, 1 no such issuer, 2 it was
+-- changed after p_version, 3 another issuer has the same URL and audience, 4 issuer_url_bound(), 5 users sign in
+-- through another issuer with the new URL.
 CREATE OR REPLACE FUNCTION issuer_update(who actor, p_id bigint, p_version bigint, p_fields jsonb)
 RETURNS smallint LANGUAGE plpgsql AS $$
 DECLARE
@@ -54,9 +64,20 @@ DECLARE
 	i issuer := jsonb_populate_record(was, p_fields);
 	ended bigint := 0;
 BEGIN
+	i.url := coalesce(p_fields ->> 'new_url', was.url);
+	IF i.url <> was.url THEN
+		PERFORM FROM issuer x WHERE x.id = p_id OR x.url = i.url ORDER BY x.id FOR UPDATE;
+		IF issuer_url_bound(was, i.url) THEN
+			RETURN 4;
+		ELSIF sign_in_issuer(was.url) = p_id AND sign_in_issuer(i.url) IS NOT NULL THEN
+			RETURN 5;
+		END IF;
+	END IF;
 	IF EXISTS (SELECT FROM issuer x WHERE x.url = i.url AND x.audience = i.audience AND x.id <> p_id) THEN
 		RETURN 3;
 	END IF;
+	-- Separately, because each assignment of the URL adds to name_history.
+	UPDATE issuer SET url = i.url, audience = i.audience WHERE id = p_id AND version = p_version AND url <> i.url;
 	UPDATE issuer SET audience = i.audience, jwks_url = i.jwks_url, jwks = i.jwks, algorithms = i.algorithms,
 		rules = i.rules, enabled = i.enabled, version = version + 1, updated_at = now()
 	WHERE id = p_id AND version = p_version;
@@ -64,13 +85,14 @@ BEGIN
 		RETURN CASE WHEN EXISTS (SELECT FROM issuer WHERE id = p_id) THEN 2 ELSE 1 END;
 	END IF;
 	PERFORM robot_rules_set(who, i, (p_fields ->> 'robot_rules')::json,
-		(i.enabled, i.audience) <> (was.enabled, was.audience));
-	IF NOT i.enabled THEN
+		(i.enabled, i.audience, i.url) <> (was.enabled, was.audience, was.url));
+	IF NOT i.enabled OR i.url <> was.url THEN
 		PERFORM issuer_sessions_end(p_id);
 		ended := issuer_tokens_end(p_id);
 	END IF;
 	PERFORM record(who, 'issuer.change', NULL, NULL, jsonb_build_object('issuer', p_id, 'audience',
-		i.audience, 'enabled', i.enabled, 'rules', issuer_rules(p_id)::text, 'tokens_ended', ended));
+		i.audience, 'enabled', i.enabled, 'rules', issuer_rules(p_id)::text, 'tokens_ended', ended)
+		|| jsonb_strip_nulls(jsonb_build_object('url', nullif(i.url, was.url))));
 	RETURN 0;
 END $$;
 

@@ -1,0 +1,1 @@
+-- Changes only functions: issuer_update() can correct an issuer's URL.
