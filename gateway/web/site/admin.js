@@ -1,6 +1,6 @@
 // The shared layout of the administration pages. A site admin first elevates the session, which grants administrative
 // permissions for a limited time. An auditor gets the same pages without their actions.
-import {api, ApiError, badge, changeDialog, el, field, fill, icon, list, masthead, notFoundPage, page, pager, redirectTo, redraw, showDialog, showInfo, showToast, sideMenu, signInAddress, t, whileBusy} from "./core.js";
+import {api, ApiError, badge, changeDialog, el, field, fill, icon, list, masthead, notFoundPage, page, pager, redirectTo, redraw, showDialog, showInfo, sideMenu, signInAddress, t, whileBusy} from "./core.js";
 import {a} from "../text/admin";
 
 export {a};
@@ -138,7 +138,7 @@ export function changeMenu(name, ...choices) {
 
 /** A button for changeMenu(). @param {string} text @param {() => Promise<any>} work */
 export function menuItem(text, work) {
-	return el("button", {type: "button", click: () => work().catch(error => showToast(error.message))}, text);
+	return el("button", {type: "button", click: () => work()}, text);
 }
 
 /** @param {"users" | "organizations"} kind @param {string} login */

@@ -1,5 +1,5 @@
 // The dialogs that list a package's holds and the clusters that report images. retention.js loads them on demand.
-import {ago, api, badge, changeDialog, count, el, showInfo, showToast, table} from "./core.js";
+import {ago, api, badge, changeDialog, count, el, showInfo, table} from "./core.js";
 import {texts} from "../text/holds";
 
 const RESTORED = "restored"; // the name under which the registry holds a restored version
@@ -9,7 +9,7 @@ const introduction = text => el("p", {class: "quiet", tabindex: "-1", autofocus:
 
 /** @param {string} label @param {() => Promise<unknown>} end */
 function endButton(label, end) {
-	const click = (/** @type {any} */ {target}) => end().then(() => target.closest("dialog").close(), error => showToast(error.message));
+	const click = (/** @type {any} */ {target}) => end().then(() => target.closest("dialog").close());
 	return el("td", {class: "act"}, el("button", {type: "button", click}, label));
 }
 

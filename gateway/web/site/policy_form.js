@@ -85,7 +85,7 @@ function listCard({title, why, add, headings}, items, mayChange, cells, edit) {
 			draw();
 			place.dispatchEvent(new Event("input", {bubbles: true}));
 		};
-		return mayChange && el("button", {type: "button", click: () => click().catch(error => showToast(error.message))}, label);
+		return mayChange && el("button", {type: "button", click: () => click()}, label);
 	};
 	const row = (/** @type {any} */ item, /** @type {number} */ at) =>
 		el("tr", null, cells(item), el("td", {class: "number"}, button(texts.edit, async () => (items[at] = await edit(item))), " ", button(t.remove, () => items.splice(at, 1))));

@@ -39,7 +39,7 @@ function patternsOnlyIn(a, b, labels) {
 
 /** @param {string} label @param {(holds: typeof import("./holds.js")) => Promise<void>} show */
 function holdsButton(label, show) {
-	return el("button", {type: "button", click: () => import("./holds.js").then(show).catch(error => showToast(error.message))}, label);
+	return el("button", {type: "button", click: () => import("./holds.js").then(show)}, label);
 }
 
 /** @param {Rule[]} rules @param {(place: number) => void} edit @param {(place: number) => void} remove */

@@ -1,5 +1,5 @@
 // The keys and identities whose signatures an account trusts. policy.js loads it on demand.
-import {api, changeDialog, el, field, fieldError, icon, showDialog, showToast, splitList, t, table} from "./core.js";
+import {api, changeDialog, el, field, fieldError, icon, showDialog, splitList, t, table} from "./core.js";
 import {texts} from "../text/signers";
 
 const NAME = "[a-z\\d][a-z\\d._\\-]*"; // the name is a part of the URL, where ".." would not reach the server
@@ -79,7 +79,7 @@ export function signerList(path, signers, mayChange) {
 	const names = signers.map(one => one.name);
 	/** @param {string} label @param {() => Promise<void>} work @param {string} [style] */
 	const button = (label, work, style) =>
-		mayChange && el("button", {type: "button", class: style, click: () => work().catch(error => showToast(error.message))}, label);
+		mayChange && el("button", {type: "button", class: style, click: () => work()}, label);
 	const row = (/** @type {Api.Signer} */ one) =>
 		el(
 			"tr",

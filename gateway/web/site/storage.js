@@ -1,7 +1,7 @@
 // Storage usage and retention rules. An account has a page for each, and a package has one for both (PKG/NAME/storage).
 import {
 	accountAddress, accountHeader, api, card, el, fill, icon, loadInto, notFoundPage, notice, nullIfNotFound, page,
-	quotaBar, redirectTo, session, showToast, signInAddress, size, t, table,
+	quotaBar, redirectTo, session, signInAddress, size, t, table,
 } from "./core.js";
 import {mayChangeSettings, missingPage, packageHeader, packageHere} from "./listing";
 import {org, organizationPage} from "./organization";
@@ -63,7 +63,7 @@ function quota(used) {
 	};
 	return (
 		mayChange &&
-		el("button", {type: "button", click: () => change().catch(error => showToast(error.message))}, texts.quota)
+		el("button", {type: "button", click: () => change()}, texts.quota)
 	);
 }
 

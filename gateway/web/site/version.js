@@ -282,7 +282,7 @@ async function relativesOf(version) {
 /** @param {string} [tag] */
 function copyButton(tag) {
 	const ask = async () => (await import("./copy.js")).copyDialog(`${path}/versions/${id}`, here.owner, tag);
-	return el("button", {type: "button", click: () => ask().catch(error => showToast(error.message))}, texts.copyTo);
+	return el("button", {type: "button", click: () => ask()}, texts.copyTo);
 }
 
 /** Only for the package's owners and site admins. @param {View} view */
@@ -295,7 +295,7 @@ function blockButton({contents, image, platform, selected, state: {user, owned_o
 	].filter(Boolean);
 	const ask = async () => (await import("./blocks.js")).addBlocks(scopes, contents.name, part);
 	return scopes.length > 0 &&
-		el("button", {type: "button", click: () => ask().catch(error => showToast(error.message))}, texts.block);
+		el("button", {type: "button", click: () => ask()}, texts.block);
 }
 
 /** @param {Api.PackageVersion} version */
