@@ -81,7 +81,7 @@ const char *reader_person(struct reader *r, const json_t *user)
 	if (reader_known(r, "user", login, "state", reader_text(user, "state"),
 			 "active deactivated blocked ldap_blocked banned "
 			 "blocked_pending_approval") &&
-	    !suspended(r, user))
+	    !suspended(r, user) && json_object_get(r->suspended, login) == NULL)
 		return login;
 	json_object_set_new(r->suspended, login, json_string("member"));
 	return NULL;

@@ -6,7 +6,7 @@
  *   /orgs/{org}/members  role=admin, role=member
  *
  * A repository's teams would need the App permission Administration, so an App reads each
- * team's repositories instead.
+ * team's repositories instead. It also reads the organization's roles, and who has them.
  *
  * GitHub includes the members of child teams in a team's member list. The reader removes them,
  * because a child team inherits its parent's roles anyway.
@@ -15,8 +15,13 @@
 
 #include "metadb/forges/reader.h"
 #include "proto/json/json_arena.h"
+#include "proto/model/access.h"
+#include "proto/model/name.h"
 
 #define PAGE "per_page=100"
+
+/* Added to the ID of an organization role, it gives one that no team has. */
+constexpr json_int_t ROLE_TEAM_IDS = 1LL << 52;
 
 static bool is_app(const struct reader *r)
 {
@@ -34,6 +39,32 @@ static const char *permission_of(const json_t *object)
 			return names[i];
 	return json_object_size(permissions) > 0 ? "unknown"
 						 : reader_text(object, "permission");
+}
+
+/* Reads a list of users. Enterprise Server lists suspended ones too, and shows their state only
+ * in their own record. */
+static int await_users(struct reader *r, const char *path, json_t **out)
+{
+	bool server = r->forge != NULL && strstr(r->forge->url, "/api/v3") != NULL;
+	int rc = await_fetch_list(r->f, r->a, path, out);
+
+	for (size_t i = 0; server && rc == 0 && i < json_array_size(*out); i++) {
+		const char *login = reader_text(json_array_get(*out, i), "login");
+		json_t *user;
+
+		login = login_fold(r->a, login, strlen(login));
+		if (json_object_get(r->subject, login) != NULL) /* seen in an earlier list */
+			continue;
+		rc = await_fetch_object(
+			r->f, r->a, arena_printf(r->a, "users/%s", uri_escape(r->a, login, "")),
+			&user);
+		if (rc == 0 && *reader_text(user, "suspended_at") != '\0')
+			json_object_set_new(r->suspended, login, json_string("member"));
+		rc = rc == ERR_NOT_FOUND ? 0 : rc;
+	}
+	if (rc < 0)
+		*out = NULL;
+	return rc;
 }
 
 static json_t *people_of(struct reader *r, const json_t *list)
@@ -80,9 +111,9 @@ static int await_add_repository(struct reader *r, const json_t *from)
 	json_t *people = NULL, *teams = NULL;
 	int rc;
 
-	rc = await_fetch_list(
-		r->f, r->a,
-		arena_printf(r->a, "%s/collaborators?affiliation=direct&" PAGE, path), &people);
+	rc = await_users(r,
+			 arena_printf(r->a, "%s/collaborators?affiliation=direct&" PAGE, path),
+			 &people);
 	if (rc == 0 && !is_app(r))
 		rc = await_fetch_list(r->f, r->a, arena_printf(r->a, "%s/teams?" PAGE, path),
 				      &teams);
@@ -108,8 +139,8 @@ static int await_add_members(struct reader *r, const char *path, const char *rol
 {
 	json_t *list, *each;
 	size_t i;
-	int rc = await_fetch_list(
-		r->f, r->a, arena_printf(r->a, "%s/members?role=%s&" PAGE, path, role), &list);
+	int rc = await_users(r, arena_printf(r->a, "%s/members?role=%s&" PAGE, path, role),
+			     &list);
 
 	if (rc < 0)
 		return rc;
@@ -242,12 +273,85 @@ static int await_add_team_roles(struct reader *r, json_t *team, json_t *roles)
 	return reader_skip(r, rc, "team", slug);
 }
 
+/* Sets a team's permission in {slug: permission}, unless it has a higher one. */
+static void raise_permission(json_t *permissions, const char *slug, const char *permission)
+{
+	enum repository_role old = REPOSITORY_NONE, role;
+
+	if (repository_role_parse(permission, &role) == 0 &&
+	    (repository_role_parse(reader_text(permissions, slug), &old) < 0 || old < role))
+		json_object_set_new(permissions, slug, json_string(permission));
+}
+
+/*
+ * Adds the teams that have an organization role to `everywhere`, which is {slug: permission}.
+ * The users who have it directly form a team, so that each costs one row, not one per
+ * repository.
+ */
+static int await_add_role(struct reader *r, const json_t *role, json_t *everywhere)
+{
+	const char *base = reader_text(role, "base_role"), *name = reader_text(role, "name");
+	const char *slug = arena_printf(r->a, "role:%s", id_of(r, role, "id"));
+	const char *path = arena_printf(r->a, "orgs/%s/organization-roles/%s", r->name,
+					id_of(r, role, "id"));
+	json_t *members = arena_own_json(r->a, json_object()), *teams, *users, *each;
+	json_int_t id = json_integer_value(json_object_get(role, "id")) & (ROLE_TEAM_IDS - 1);
+	size_t i;
+	int rc;
+
+	if (*base == '\0' || !reader_known(r, "role", name, "base role", base,
+					   "read triage write maintain admin"))
+		return 0;
+	rc = await_fetch_list(r->f, r->a, arena_printf(r->a, "%s/teams?" PAGE, path), &teams);
+	if (rc == 0)
+		rc = await_fetch_list(r->f, r->a, arena_printf(r->a, "%s/users?" PAGE, path),
+				      &users);
+	if (rc < 0)
+		return rc;
+	json_array_foreach(teams, i, each)
+		if (strcmp(reader_text(each, "assignment"), "indirect") != 0)
+			raise_permission(everywhere, reader_text(each, "slug"), base);
+	json_array_foreach(users, i, each) {
+		const char *login = reader_person(r, each);
+
+		if (json_object_get(r->members, login) != NULL &&
+		    strcmp(reader_text(each, "assignment"), "indirect") != 0)
+			json_object_set_new(members, login, json_string("member"));
+	}
+	if (json_object_size(members) == 0)
+		return 0;
+	raise_permission(everywhere, slug, base);
+	json_array_append_new(r->teams, json_pack("{s:s, s:I, s:o, s:s, s:n, s:o}", "slug",
+						  slug, "forge_id", ROLE_TEAM_IDS + id, "name",
+						  json_sprintf("Role %s", name), "privacy",
+						  "secret", "parent", "members",
+						  reader_roles(members, "login", "role")));
+	return 0;
+}
+
+/* Reads the organization roles that give access to all repositories. */
+static int await_add_roles(struct reader *r, json_t *everywhere)
+{
+	json_t *found = NULL, *each;
+	size_t i;
+	int rc = await_fetch_object(
+		r->f, r->a, arena_printf(r->a, "orgs/%s/organization-roles", r->name), &found);
+
+	if (rc < 0 && (fetch_status(r->f) == 404 || fetch_status(r->f) == 422))
+		return 0; /* the organization does not have this feature */
+	json_array_foreach(json_object_get(found, "roles"), i, each)
+		if (rc == 0)
+			rc = await_add_role(r, each, everywhere);
+	return rc;
+}
+
 /* Gives the repositories their teams. GitHub also lists the roles that a team inherits from its
  * parent; these are left out. */
 static int await_add_repository_teams(struct reader *r)
 {
 	json_t *roles = arena_own_json(r->a, json_object());
 	json_t *parents = arena_own_json(r->a, json_object()), *each, *role;
+	json_t *everywhere = arena_own_json(r->a, json_object());
 	const char *slug;
 	size_t i;
 	int rc = 0;
@@ -260,6 +364,8 @@ static int await_add_repository_teams(struct reader *r)
 		if (rc == 0)
 			rc = await_add_team_roles(r, each, roles);
 	}
+	if (rc == 0 && r->sees_roles)
+		rc = await_add_roles(r, everywhere);
 	json_array_foreach(r->repositories, i, each) {
 		json_t *all = json_object_get(roles, id_of(r, each, "forge_id")),
 		       *own = json_object();
@@ -267,6 +373,8 @@ static int await_add_repository_teams(struct reader *r)
 		json_object_foreach(all, slug, role)
 			if (!json_equal(role, json_object_get(all, reader_text(parents, slug))))
 				json_object_set(own, slug, role);
+		json_object_foreach(everywhere, slug, role)
+			raise_permission(own, slug, json_string_value(role));
 		json_object_set_new(each, "teams", reader_roles(own, "slug", "permission"));
 		json_decref(own);
 	}
@@ -317,6 +425,7 @@ static int await_check_app(struct reader *r)
 		return rc;
 	r->name = uri_escape(
 		r->a, reader_text(json_object_get(installation, "account"), "login"), "");
+	r->sees_roles = fetch_sees_roles(installation);
 	if (strcmp(reader_text(installation, "repository_selection"), "all") != 0)
 		note_partial(r, "the App is installed on selected repositories");
 	return 0;
@@ -379,7 +488,7 @@ int await_reader_github(struct reader *r)
 		if (rc == 0)
 			rc = await_add_team(r, each);
 	convert_member_lists(r->teams);
-	if (rc == 0 && is_app(r))
-		rc = await_add_repository_teams(r);
-	return rc == 0 ? await_add_people(r) : rc;
+	if (rc == 0)
+		rc = await_add_people(r);
+	return rc == 0 && is_app(r) ? await_add_repository_teams(r) : rc;
 }

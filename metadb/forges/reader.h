@@ -18,6 +18,7 @@ struct reader {
 	json_t *suspended; /* like `members` */
 	bool partial;	   /* some repositories may be hidden from the token */
 	bool shows_active; /* Gitea reports `active` correctly only to a site admin */
+	bool sees_roles;   /* fetch_sees_roles() */
 	int outages;	   /* objects that were skipped after status 502 or 503 */
 };
 

@@ -120,7 +120,7 @@ def test_unknown_gitlab_level_grants_nothing(world, gitlab):
 
 
 @pytest.mark.parametrize("status, message", [(451, "Repository access blocked"), (403, "Repository access blocked"),
-                                             (404, "Not Found"), (500, "")])
+                                             (404, "Not Found"), (501, "")])
 def test_unreadable_repository_and_team_keep_their_roles(world, github, status, message):
     github.odd = respond(dict.fromkeys(["/web/collaborators", "/core/members"], (status, {"message": message})))
     github.members.remove(world.c)
@@ -128,6 +128,7 @@ def test_unreadable_repository_and_team_keep_their_roles(world, github, status, 
     assert world.shares("web") == {world.b: "write", "core": "read"}
     assert world.members("/teams/core") == {world.a: "member"}
     assert "repository web: cannot read" in world.status(github) and f"status {status}" in world.output
+    assert message in world.output
 
 
 def test_missing_scope_fails_instead_of_skipping_every_repository(world, gitea):
@@ -171,7 +172,7 @@ def test_unreadable_gitea_team_keeps_its_members_and_roles(world, gitea):
     gitea.teams["Owners"]["members"].append(world.a)
     world.follow(gitea)
     gitea.teams["Owners"]["members"].remove(world.a)
-    gitea.odd = respond({f"/teams/{gitea.id_of('team Build')}/members": (500, {}), "/collaborators": (500, {})})
+    gitea.odd = respond({f"/teams/{gitea.id_of('team Build')}/members": (501, {}), "/collaborators": (501, {})})
     gitea.teams["Readers"]["members"].remove(world.c)
     assert sorted(world.follow(gitea)) == [f"change member {world.org} {world.a}: member",
                                            f"remove member {world.org} {world.c}"]
@@ -179,7 +180,7 @@ def test_unreadable_gitea_team_keeps_its_members_and_roles(world, gitea):
 
 def test_unreadable_gitlab_subgroup_keeps_its_members_and_roles(world, gitlab):
     world.follow(gitlab)
-    gitlab.odd = respond({f"/groups/{gitlab.id_of(f'{world.org}/Back')}/members/all": (500, {})})
+    gitlab.odd = respond({f"/groups/{gitlab.id_of(f'{world.org}/Back')}/members/all": (501, {})})
     gitlab.groups[world.org][world.c] = 20
     gitlab.gone.add(world.a)
     assert [line for line in world.follow(gitlab) if line.startswith("remove")] == [
@@ -191,8 +192,33 @@ def test_team_whose_slug_is_taken_gives_no_roles_to_the_other_team(world, gitea)
     gitea.team("-ops", "read", [world.a])
     gitea.team("ops", "admin", [world.b], ["web"])
     world.follow(gitea)
-    assert "ops" not in world.shares("web")
-    assert f"team {world.org}/ops: the name is already in use" in world.status(gitea)
+    assert "ops" not in world.shares("web") and world.shares("web")["ops-ops"] == "admin"
+    assert world.members("/teams/ops-ops") == {world.b: "member"}
+
+
+def test_teams_with_colliding_names_get_stable_distinct_names(world, github):
+    ok(world.owner.ask("POST", f"orgs/{world.org}/teams", {"name": "Ops"}), 201)
+    names = {"c": "C++", "c-1": "C#", "ops": "Ops", "ent:ops": "Ops", "plus": "++"}
+    for slug, name in names.items():
+        github.team(slug, **{world.b if slug in ("c", "ops") else world.c: "member"})
+        github.teams[slug]["name"], github.repositories["tools"]["teams"][slug] = name, "pull"
+    world.follow(github)
+    assert set(world.shares("tools")) == {world.b, "c", "c-c-1", "ops", "ops-ent-ops", "plus"}
+    assert world.members("/teams/ops-ent-ops") == {world.c: "member"} and world.c not in world.members("/teams/ops")
+    github.teams = dict(reversed(github.teams.items()))
+    assert world.follow(github) == [] and world.status(github) == ""
+
+
+def test_refused_addition_is_not_counted(world, github):
+    github.team("hidden", parent="core", **{world.b: "member"})
+    github.extra = {"hidden": {"privacy": "secret"}}
+    assert world.follow(github) == [] and "0 added" in world.output and "a secret team cannot" in world.output
+
+
+def test_server_errors_are_retried(world, github):
+    errors = [(500, {}), (504, {"message": "We couldn't respond to your request in time."})]
+    github.odd = lambda path, _query: errors.pop() if errors and path.endswith("/repos") else None
+    assert world.follow(github) == [] and not errors
 
 
 @pytest.mark.parametrize("responses", [

@@ -145,7 +145,7 @@ def followed(cluster):
 
 @pytest.mark.parametrize("odd, words", [
     (at("", 401, {"message": "Bad credentials"}), "token is invalid or has expired"),
-    (at("/repos", 500, {}), "status 500"), (at("/members", 404, {}), "status 404"),
+    (at("/repos", 501, {}), "status 501"), (at("/members", 404, {}), "status 404"),
     (at("/members", 200, []), "lists no owners"),
     (at("/members", 200, [], X_Total_Count="7"), "only 0 of 7 entries"),
     (at("/members", 200, [], X_GitHub_SSO="partial-results; organizations=7"), "single sign-on"),

@@ -154,8 +154,9 @@ def test_what_the_app_cannot_see_stays_and_is_reported(app):
     world, github = app.world, app.github
     app.sync()
     github.installation.update(repository_selection="selected", permissions={"members": "read", "metadata": "read"})
+    github.roles = {"unseen": ("admin", {}, {"core": "direct"})}
     del github.repositories["tools"]
-    github.odd = lambda path, _query: (500, {}) if path.endswith("/core/repos") else None
+    github.odd = lambda path, _query: (501, {}) if path.endswith("/core/repos") else None
     assert app.sync() == [] and world.shares("web")["core"] == "maintain"
     for text in ("install the App on all repositories", "team core: cannot read", "members keep read"):
         assert text in app.status()
@@ -167,7 +168,7 @@ def test_member_has_roles_at_the_first_sign_in(app):
     github.members.append("known")
     github.repositories["tools"]["people"]["known"] = "admin"
     app.sync()
-    github.odd = lambda _path, _query: (500, {})  # no sync can help
+    github.odd = lambda _path, _query: (501, {})  # no sync can help
     app.sign_in("known", known)
     app.sign_in("new", new, "admin", ["all", "core"])
     assert (world.members()[known], world.members()[new], world.shares("tools")[known]) == ("member", "admin", "admin")
@@ -275,21 +276,70 @@ def test_failures_remove_nobody(app):
             (reduced, None, "Members: read"),
             (good, lose_permission, "Members: read"),
             (good, lambda path, _query: (401, {}) if path.startswith("/app") else None, "ID or private key"),
-            (good, lambda path, _query: (401, {}) if path.startswith("/repos") else None, "token is invalid"),
-            (good, lambda _path, query: (500, {}) if query.get("page") == "3" else None, "status 500")):
+            (good, lambda _path, query: (501, {}) if query.get("page") == "3" else None, "status 501")):
         github.installation, github.odd = installation, odd
         with pytest.raises(Failed, match=message):
             app.sync("--removals=99")
         assert app.blocked() == "" and len(app.world.members()) == 7 and message in app.status()
 
     app.sync_in_keeper()
-    wait_for_problem(app.cluster, "forge_sync_failing", "status 500")
+    wait_for_problem(app.cluster, "forge_sync_failing", "status 501")
     github.odd = None
     app.sync_in_keeper()
     assert app.blocked() == "f"
     wait_for_no_problem(app.cluster, "forge_sync_failing")
 
 
+def test_new_token_gets_time_to_become_valid(app):
+    app.github.new_token_statuses = [401, 403, 404]
+    app.sync()
+    assert len(app.github.tokens) == 1
+
+
+@pytest.mark.large
+def test_token_that_stays_invalid_is_replaced_once(app):
+    app.github.new_token_statuses = [401] * 99
+    with pytest.raises(Failed, match=r"Bad credentials\): the token is invalid"):
+        app.sync()
+    assert len(app.github.tokens) == 2
+
+
+def test_suspended_members_are_blocked(app):
+    """A name that has always looked like a hash is no suspension."""
+    world, github, odd = app.world, app.github, "0123456789abcdef" * 2
+    ok(app.cluster.admin("POST", "admin/users", {"login": odd}), 201)
+    app.link(odd, odd)
+    github.members.append(odd)
+    app.cluster.query("UPDATE github_app SET api_url = api_url || '/api/v3'")
+    app.sync()
+    github.suspend_managed_user("b")
+    github.gone.add("c")
+    app.sync()
+    assert app.blocked() == "bc" and {world.b, world.c, odd} & set(world.members()) == {odd}
+
+
+def test_organization_roles_reach_all_repositories(app):
+    world, github = app.world, app.github
+    github.roles = {"all_repo_write": ("write", {"d": "direct", "a": "indirect"}, {"core": "direct"}),
+                    "app_manager": (None, {"e": "direct"}, {}), "future": ("inspect", {"f": "direct"}, {})}
+    app.sync()
+    team = "role-all_repo_write"
+    assert world.members(f"/teams/{team}") == {world.d: "member"}
+    assert world.shares("tools") == {"all": "read", "core": "write", team: "write"}
+    assert world.shares("web")["core"] == "maintain" and '"inspect" is unknown' in app.status()
+    github.roles = {}
+    app.sync()
+    assert world.shares("tools") == {"all": "read"}
+
+
+def test_sync_names_an_account_that_is_not_linked(app):
+    namesake = app.cluster.new_user(()).login
+    app.github.members += [namesake, "nobody"]
+    output = app.cluster.metadb("sync", "--forges", "--org", app.world.org)
+    assert f"the account {namesake} is not linked" in output and "user nobody: has no account" in output
+
+
+@pytest.mark.large
 def test_keeper_keeps_its_token_until_it_expires(app):
     github = app.github
     app.sync_in_keeper()

@@ -400,7 +400,7 @@ def spoil(when):
 
 
 @pytest.mark.parametrize("odd, words", [
-    (spoil("/r3/teams")(500, {}), "status 500"), (spoil("/r3/teams")(401, {}), "status 401"),
+    (spoil("/r3/teams")(501, {}), "status 501"), (spoil("/r3/teams")(401, {}), "status 401"),
     (spoil("/r3/teams")(404, {}), "status 404"), (spoil("/repos")(200, {"a": 1}), "expected a JSON array"),
     (spoil("/repos")(200, b"[1, 2"), "line 1"), (spoil("/repos")(200, b"["[:1] * 10000), "line 1"),
     (spoil("/repos")(200, b" " * (8 * 1024 * 1024 + 1)), "is larger than 8388608 bytes"),

@@ -94,6 +94,7 @@ class GitHub(Forge):
         self.owners, self.members, self.teams, self.repositories = [], [], {}, {}
 
     def team(self, slug, parent=None, **members):
+        """An enterprise team's slug begins with ent: (github/docs, teams-in-an-enterprise.md)."""
         self.teams[slug] = {"name": slug.title(), "id": self.id_of(f"team {slug}"), "parent": parent,
                             "members": {login.replace("_", "-"): role for login, role in members.items()}}
 
@@ -103,6 +104,20 @@ class GitHub(Forge):
     def user(self, login, **more):
         return {"login": login, "id": self.id_of(login), "node_id": "U_x", "type": "User", "site_admin": False, **more,
                 **self.extra.get(login, {})}
+
+    def suspend_managed_user(self, login):
+        """The membership stays, under a hashed name (github/docs, deprovisioning-and-reinstating-users.md)."""
+        hashed = f"{hashlib.sha256(login.encode()).hexdigest()[:30]}_corp"
+        self.ids[hashed] = self.id_of(login)
+        self.members[self.members.index(login)] = hashed
+        for roles in (*(one["members"] for one in self.teams.values()),
+                      *(one["people"] for one in self.repositories.values())):
+            if login in roles:
+                roles[hashed] = roles.pop(login)
+
+    def full_user(self, _query, login):
+        """Enterprise Server shows a suspension here, but not in lists (PyGithub, issue 900)."""
+        return self.user(login, suspended_at="2026-01-01T00:00:00Z" if login in self.gone else None)
 
     def list_members(self, query, _org):
         return [self.user(login) for login in (self.owners if query["role"] == "admin" else self.members)]
@@ -143,6 +158,7 @@ class GitHub(Forge):
         (r"/orgs/([^/]+)", lambda self, _query, org: {
             "login": org, "id": self.id_of("organization"), "default_repository_permission": self.base}
          if org == self.name else None),
+        (r"/users/([^/]+)", full_user),
         (r"/orgs/([^/]+)/members", list_members),
         (r"/orgs/([^/]+)/teams", lambda self, _query, _org: [self.team_json(slug) for slug in self.teams]),
         (r"/orgs/([^/]+)/teams/([^/]+)/members", list_team),
@@ -170,7 +186,11 @@ class GitHubApp(GitHub):
         self.organizations, self.tokens, self.token_requests, self.prefix = {name: self}, {}, 10 ** 9, ""
         self.installation = {"repository_selection": "all", "suspended_at": None,
                              "permissions": {"members": "read", "metadata": "read",
-                                             "organization_administration": "read"}}
+                                             "organization_administration": "read",
+                                             "organization_custom_org_roles": "read"}}
+        self.roles = {}  # organization roles: {name: (base role, {login: assignment}, {slug: assignment})}
+        # A new token may get 401 or 403 at first (octokit/auth-app.js, issues 65 and 589): the next statuses to send.
+        self.new_token_statuses, self.rejections = [], {}
         self.pem = app_key().private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.TraditionalOpenSSL,
                                            serialization.NoEncryption()).decode()
 
@@ -212,7 +232,7 @@ class GitHubApp(GitHub):
                 if installation["suspended_at"]:
                     return 403, {"message": "This installation has been suspended"}, {}
                 token = f"ghs_{installation['id']}_{len(self.tokens)}.{'x' * 500}.x"
-                self.tokens[token] = self.token_requests
+                self.tokens[token], self.rejections[token] = self.token_requests, list(self.new_token_statuses)
                 return 201, {"token": token, "expires_at": time.strftime("%FT%TZ", time.gmtime(time.time() + 3600)),
                              **{key: installation[key] for key in ("permissions", "repository_selection")}}, {}
         return 404, {"message": "Not Found"}, {}
@@ -226,6 +246,8 @@ class GitHubApp(GitHub):
                     if org.installation and token.startswith(f"ghs_{org.installation_json()['id']}_")), None)
         if not org or not self.tokens.get(token):
             return 401, {"message": "Bad credentials"}, {}
+        if self.rejections.get(token):
+            return self.rejections[token].pop(0), {"message": "Bad credentials"}, {}
         self.tokens[token] -= 1
         if org.installation["suspended_at"] or re.fullmatch(r"/user(/.*)?|/repos/[^/]+/[^/]+/teams", path):
             return 403, {"message": "Resource not accessible by integration"}, {}
@@ -263,8 +285,20 @@ class GitHubApp(GitHub):
         hidden = "members" not in self.installation["permissions"] and query["role"] != "admin"
         return [] if hidden else self.list_members(query, org)
 
+    def list_roles(self, _query, _org):
+        """See docs.github.com/rest/orgs/organization-roles."""
+        return {"total_count": len(self.roles), "roles": [
+            {"id": self.id_of(name), "name": name, "base_role": role[0]} for name, role in self.roles.items()]}
+
+    def list_role_holders(self, _query, _org, number, kind):
+        _, users, teams = next(role for name, role in self.roles.items() if self.id_of(name) == int(number))
+        holders, describe = (users, self.user) if kind == "users" else (teams, self.team_json)
+        return [describe(name, assignment=assignment) for name, assignment in holders.items()]
+
     routes = ((r"/orgs/([^/]+)", organization), (r"/orgs/([^/]+)/members", list_visible_members), *GitHub.routes,
               (r"/orgs/([^/]+)/teams/([^/]+)/repos", list_team_repositories),
+              (r"/orgs/([^/]+)/organization-roles", list_roles),
+              (r"/orgs/([^/]+)/organization-roles/(\d+)/(users|teams)", list_role_holders),
               (r"/orgs/([^/]+)/memberships/([^/]+)", membership))
 
 

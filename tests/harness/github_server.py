@@ -138,6 +138,8 @@ class Emulator(Issuer):
         path, _, query = request.path.removeprefix("/api/v3").partition("?")
         if re.fullmatch(r"/orgs/[^/]+/repos", path):
             return send(request, 200, self.repositories)
+        if path.endswith("/organization-roles"):
+            return send(request, 200, {"total_count": 0, "roles": []})
         former = {new: old for old, new in self.renamed.items()}
         path = "/".join(former.get(part, part) for part in path.split("/"))
         response = requests.request(request.command, f"http://127.0.0.1:{self.port}{path}?{query}", timeout=120,

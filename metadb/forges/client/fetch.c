@@ -9,15 +9,20 @@
 
 #include "metadb/forges/client/fetch_private.h"
 #include "proto/async/task.h"
+#include "proto/base/utf8.h"
 #include "proto/http/headers.h"
+#include "proto/json/strict_json.h"
 #include "proto/oidc/fetch.h"
 
 constexpr int RESPONSE_MS = 60000;
 constexpr int REDIRECTS = 3;
 constexpr int TRIES = 4;
+constexpr int BROKEN_MAX = 5; /* after so many, a read stops retrying 500 and 504 */
+constexpr int ERROR_BYTES_MAX = 8192;
 
 /* Times in seconds. */
 constexpr int WAIT_MAX = 60; /* the keeper reschedules the sync instead of waiting longer */
+constexpr int INTERACTIVE_WAIT_MAX = 3;
 constexpr int COMMAND_WAIT_MAX = 15 * 60;
 constexpr int RESET_WAIT_MAX = 65 * 60; /* of a command, for the reset of an hourly limit */
 constexpr int PAUSE_MAX = 24 * 3600;	/* bounds what a server may request */
@@ -118,6 +123,11 @@ void fetch_wait_for_limits(struct fetch *f)
 const char *fetch_error(const struct fetch *f)
 {
 	return f->why;
+}
+
+const char *fetch_message(const struct fetch *f)
+{
+	return f->response.message;
 }
 
 int fetch_reject(struct fetch *f, const char *why)
@@ -229,6 +239,18 @@ static int await_response(struct fetch *f, struct arena *a, const char *url, con
 	return fetch_fail(f, ERR_UNAVAILABLE, "%s: more than %d redirects", url, REDIRECTS);
 }
 
+static void store_message(struct fetch *f, struct arena *a)
+{
+	const char *text;
+	json_t *error;
+
+	if (f->len > ERROR_BYTES_MAX ||
+	    loose_json_object(a, f->body, f->len, 100, &error, &text) < 0)
+		return;
+	text = strict_json_text(error, "message") ?: "";
+	escape_line(f->response.message, sizeof(f->response.message), text, strlen(text));
+}
+
 /* Reads the response into f->response and f->body. Returns its status or an error. */
 static int await_store_response(struct fetch *f, struct arena *a, const char *url,
 				struct outgoing_response *r)
@@ -248,6 +270,8 @@ static int await_store_response(struct fetch *f, struct arena *a, const char *ur
 		parse_header(a, &f->response, name, value);
 	f->response.wait = (long)outgoing_retry_after(r);
 	f->response.status = r->status;
+	if (r->status >= 400)
+		store_message(f, a);
 	if (f->response.has_scopes)
 		f->restricted = !f->response.repo_scope;
 	f->response.limited = r->status == 429 || (r->status == 403 && is_rate_limit(f));
@@ -270,12 +294,29 @@ static int await_get_once(struct fetch *f, const char *url, const char *etag)
 	return rc;
 }
 
+/* GitHub may reject a new installation token for some seconds, with any of three statuses. */
+static int await_get_settled(struct fetch *f, const char *url, const char *etag)
+{
+	for (int64_t pause_ms = 250;; pause_ms *= 2) {
+		int64_t left_ms = f->app.settled_ms - clock_now_ms();
+		int status = await_get_once(f, url, etag), rc;
+
+		if (left_ms <= 0 || f->response.limited ||
+		    (status != 401 && status != 403 && status != 404))
+			return status;
+		rc = await_sleep(pause_ms < left_ms ? pause_ms : left_ms);
+		if (rc < 0)
+			return fetch_fail(f, rc, "%s: %s", url, err_text(rc));
+	}
+}
+
 /* Sleeps before a retry. ERR_UNAVAILABLE: the server requests too long a pause. */
 static int await_retry_pause(struct fetch *f)
 {
 	long seconds = fetch_pause(f) > 0 ? fetch_pause(f) : 1;
 
-	if (seconds > (!f->command	   ? WAIT_MAX
+	if (seconds > (f->interactive	   ? INTERACTIVE_WAIT_MAX
+		       : !f->command	   ? WAIT_MAX
 		       : f->response.spent ? RESET_WAIT_MAX
 					   : COMMAND_WAIT_MAX))
 		return ERR_UNAVAILABLE;
@@ -288,26 +329,35 @@ static int await_retry_pause(struct fetch *f)
 int await_fetch_url(struct fetch *f, const char *url, const char *etag)
 {
 	for (int i = 1;; i++) {
-		int status = await_get_once(f, url, etag), rc;
+		int status = await_get_settled(f, url, etag), rc;
+		const char *message = f->response.message;
+		bool again = f->interactive ? i == 1 && f->response.limited : i < TRIES;
 
 		if (status == 401 && f->app.key != NULL) {
 			rc = await_fetch_renew_token(f);
-			status = rc < 0 ? rc : await_get_once(f, url, etag);
+			status = rc < 0 ? rc : await_get_settled(f, url, etag);
 		}
 		if (status == 201 && f->method != NULL)
 			return 200;
 		if (status < 0 || status == 200 || (status == 304 && *etag != '\0'))
 			return status;
-		fetch_fail(f, 0, "%s: status %d%s", url, status,
+		fetch_fail(f, 0, "%.500s: status %d%s%s%s%s", url, status,
+			   *message != '\0' ? " (" : "", message, *message != '\0' ? ")" : "",
 			   status == 401	 ? ": the token is invalid or has expired"
 			   : f->response.limited ? ": rate limit exceeded"
 			   : lacks_scope(f)	 ? ": the token's scopes are insufficient"
 						 : "");
 		if (status == 404)
 			return ERR_NOT_FOUND;
-		if (!f->response.limited && status != 502 && status != 503)
+		/* These can also persist for one object, and are then no outage. */
+		if (status == 500 || status == 504) {
+			f->broken += !again;
+			if (!again || f->broken >= BROKEN_MAX)
+				return ERR_PROTOCOL;
+		} else if (!f->response.limited && status != 502 && status != 503) {
 			return status == 401 || status == 403 ? ERR_DENIED : ERR_PROTOCOL;
-		rc = i < TRIES && !f->interactive ? await_retry_pause(f) : ERR_UNAVAILABLE;
+		}
+		rc = again ? await_retry_pause(f) : ERR_UNAVAILABLE;
 		if (rc < 0)
 			return rc;
 	}

@@ -23,8 +23,9 @@ struct fetch *fetch_open(struct outgoing *o, const char *url, const char *token,
 void fetch_close(struct fetch *f);
 /*
  * A client for a gateway, where a user waits. The arena closes it. It follows the rules for
- * identity providers (proto/oidc/fetch.h), never retries, and has lower limits. Objects keep
- * all members, but a list may be incomplete, so it must not be used to remove anything.
+ * identity providers (proto/oidc/fetch.h), waits only for seconds, and has lower limits.
+ * Objects keep all members, but a list may be incomplete, so it must not be used to remove
+ * anything.
  */
 struct fetch *fetch_open_interactive(struct outgoing *o, struct arena *a, const char *url,
 				     const char *token);
@@ -43,6 +44,8 @@ void fetch_begin(struct fetch *f);
 void fetch_wait_for_limits(struct fetch *f);
 /* The reason for the last failure, as one line. Valid until the next call. */
 const char *fetch_error(const struct fetch *f);
+/* The server's own `message` in the last response, if that was an error; otherwise "". */
+const char *fetch_message(const struct fetch *f);
 /*
  * The seconds to wait before a retry, according to the last response; 0 if it gave no
  * indication.
@@ -86,6 +89,14 @@ int await_fetch_find_installation(struct fetch *app, struct arena *a, const char
  */
 void fetch_check_installation(const json_t *installation, const char *name, json_t *faults,
 			      json_t *gaps);
+/* Whether an installation may list the organization's roles, which is optional. */
+bool fetch_sees_roles(const json_t *installation);
+/*
+ * Gets a token of the installation, and makes the organization's requests of a sync and of a
+ * sign-in with it, each for one entry. `app` is as above, and has the error.
+ */
+int await_fetch_try_installation(struct fetch *app, struct arena *a,
+				 const json_t *installation) MUST_CHECK;
 /* For fetch_use_app(): finds and checks the installation, and gets a token if the client has
  * none. */
 int await_fetch_installation(struct fetch *f, struct arena *a, const json_t **out) MUST_CHECK;

@@ -8,9 +8,12 @@
 #include <time.h>
 
 #include "metadb/forges/client/fetch_private.h"
+#include "proto/async/task.h"
 #include "proto/json/json_arena.h"
 #include "proto/json/strict_json.h"
 #include "proto/oidc/github_jwt.h"
+
+constexpr int TOKEN_SETTLE_MS = 5000; /* as long as GitHub's own client, Octokit, waits */
 
 void fetch_use_app(struct fetch *f, const char *key, int64_t app_id, int64_t organization_id)
 {
@@ -88,6 +91,12 @@ void fetch_check_installation(const json_t *installation, const char *name, json
 		       name);
 }
 
+bool fetch_sees_roles(const json_t *installation)
+{
+	return !has_text(json_object_get(installation, "permissions"),
+			 "organization_custom_org_roles", "");
+}
+
 static int await_usable_installation(struct fetch *app, struct arena *a, int64_t id,
 				     const json_t **out)
 {
@@ -109,8 +118,9 @@ static int await_usable_installation(struct fetch *app, struct arena *a, int64_t
 		       : fetch_reject(app, json_string_value(json_array_get(faults, 0)));
 }
 
+/* Gives the client `f` a token of the installation. */
 static int await_new_token(struct fetch *app, struct arena *a, const json_t *installation,
-			   char **authorization)
+			   struct fetch *f)
 {
 	const char *path =
 		arena_printf(a, "app/installations/%" JSON_INTEGER_FORMAT "/access_tokens",
@@ -120,14 +130,44 @@ static int await_new_token(struct fetch *app, struct arena *a, const json_t *ins
 
 	app->method = "POST";
 	rc = await_fetch_object(app, a, path, &response);
+	app->method = NULL;
 	if (rc < 0)
 		return rc;
 	if (has_text(response, "token", ""))
 		return fetch_reject(app, "GitHub returned no installation token");
-	free(*authorization);
-	*authorization =
+	f->authorization =
 		xasprintf("Authorization: Bearer %s", strict_json_text(response, "token"));
+	f->app.settled_ms = clock_now_ms() + TOKEN_SETTLE_MS;
 	return 0;
+}
+
+int await_fetch_try_installation(struct fetch *app, struct arena *a, const json_t *installation)
+{
+	static const char *const lists[] = {"teams?", "repos?type=all&", "members?role=admin&"};
+	const char *login = strict_json_text(json_object_get(installation, "account"), "login");
+	const char *org = arena_printf(a, "orgs/%s", uri_escape(a, login ?: "", ""));
+	struct fetch *f = fetch_open_interactive(app->outgoing, a, app->url, NULL);
+	json_t *found = NULL;
+	int rc = await_new_token(app, a, installation, f);
+
+	if (rc < 0)
+		return rc;
+	rc = await_fetch_object(f, a, org, &found);
+	for (size_t i = 0; i < countof(lists) && rc == 0; i++) {
+		rc = await_fetch_json(
+			f, arena_printf(a, "%s/%s/%sper_page=1", f->url, org, lists[i]),
+			&found);
+		if (rc == 0)
+			arena_own_json(a, found);
+	}
+	login = rc == 0 ? strict_json_text(json_array_get(found, 0), "login") : NULL;
+	if (login != NULL)
+		rc = await_fetch_object(
+			f, a,
+			arena_printf(a, "%s/memberships/%s", org, uri_escape(a, login, "")),
+			&found);
+	app->response = f->response;
+	return rc < 0 ? fetch_fail(app, rc, "%s", fetch_error(f)) : 0;
 }
 
 int await_fetch_installation(struct fetch *f, struct arena *a, const json_t **out)
@@ -142,7 +182,7 @@ int await_fetch_installation(struct fetch *f, struct arena *a, const json_t **ou
 	app = fetch_open(f->outgoing, f->url, jwt, f->networks);
 	rc = await_usable_installation(app, a, f->app.organization_id, out);
 	if (rc == 0 && f->authorization == NULL)
-		rc = await_new_token(app, a, *out, &f->authorization);
+		rc = await_new_token(app, a, *out, f);
 	/* The status stays 0, so that no reader blames the failure on one repository. */
 	if (rc < 0) {
 		f->response.wait = fetch_pause(app);

@@ -33,6 +33,7 @@ void fetch_begin(struct fetch *f)
 	}
 	f->reading++;
 	f->elements = 0;
+	f->broken = 0;
 }
 
 /*
@@ -42,6 +43,7 @@ void fetch_begin(struct fetch *f)
 static const char *const read_members[] = {"access_level",
 					   "account",
 					   "active",
+					   "assignment",
 					   "default_repository_permission",
 					   "description",
 					   "expires_at",
@@ -67,6 +69,7 @@ static const char *const read_members[] = {"access_level",
 					   "public_repos",
 					   "repository_selection",
 					   "role",
+					   "roles",
 					   "shared_with_groups",
 					   "slug",
 					   "source_url",
@@ -165,11 +168,7 @@ static const char *etag_of(const struct fetch *f, const json_t *kept)
 	return json_string_value(json_object_get(kept, "etag"));
 }
 
-/*
- * Returns the body of a URL, fresh or cached, and sets f->response as if it were fresh. The
- * caller frees the body.
- */
-static int await_get_json(struct fetch *f, const char *url, json_t **out)
+int await_fetch_json(struct fetch *f, const char *url, json_t **out)
 {
 	struct parsing parsing = {.fetch = f, .url = url};
 	json_t *kept = json_object_get(f->pages, url);
@@ -207,7 +206,7 @@ static int await_get_json(struct fetch *f, const char *url, json_t **out)
 int await_fetch_object(struct fetch *f, struct arena *a, const char *path, json_t **out)
 {
 	const char *url = arena_printf(a, "%s/%s", f->url, path);
-	int rc = await_get_json(f, url, out);
+	int rc = await_fetch_json(f, url, out);
 
 	if (rc < 0)
 		return rc;
@@ -226,7 +225,7 @@ static void note_page_size(struct fetch *f, size_t size)
 static int await_add_page(struct fetch *f, const char *url, json_t *list)
 {
 	json_t *page;
-	int rc = await_get_json(f, url, &page);
+	int rc = await_fetch_json(f, url, &page);
 
 	if (rc < 0)
 		return rc;

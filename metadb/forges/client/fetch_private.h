@@ -23,6 +23,7 @@ struct response {
 	bool has_scopes, repo_scope;
 	bool limited; /* it is a rate limit error */
 	long status;  /* 0: no response */
+	char message[320]; /* fetch_message() */
 };
 
 struct fetch {
@@ -34,14 +35,16 @@ struct fetch {
 	struct {
 		char *key; /* NULL: the client has a fixed token */
 		int64_t id, organization_id;
+		int64_t settled_ms; /* until then, GitHub may not know the new token yet */
 	} app;
-	char why[512];
+	char why[1024];
 	json_t *pages; /* cache by URL: etag, next, total, body, reading; may be NULL */
 	json_int_t reading;
 	size_t elements;
 	size_t page_size; /* the smallest one requested, or seen on a page that has a next one
 			   */
 	int limits;	  /* rate limit errors since the last success */
+	int broken;	  /* URLs of this read at which the status 500 or 504 has persisted */
 	bool command;	  /* fetch_wait_for_limits() */
 	bool interactive; /* fetch_open_interactive() */
 	bool restricted;  /* fetch_token_restricted() */
@@ -58,5 +61,8 @@ int fetch_fail(struct fetch *f, int rc, const char *fmt, ...) PRINTF_LIKE(3, 4);
  * an error.
  */
 int await_fetch_url(struct fetch *f, const char *url, const char *etag) MUST_CHECK;
+/* Returns the body of a URL, fresh or cached, and sets f->response as if it were fresh. The
+ * caller frees the body. */
+int await_fetch_json(struct fetch *f, const char *url, json_t **out) MUST_CHECK;
 /* Replaces the installation token of an App's client. */
 int await_fetch_renew_token(struct fetch *f) MUST_CHECK;

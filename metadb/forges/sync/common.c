@@ -107,17 +107,20 @@ static int await_user(struct sync *s, const char *login, int64_t *id)
 	const char *name = json_string_value(json_object_get(s->external_names, login));
 	size_t len = strlen(login);
 	bool first = first_time(s, login);
+	int rc = 0;
 
 	if (!s->options->create_users || !login_valid(login, len) || login_reserved(login)) {
 		if (first)
 			sync_report(s, SYNC_SKIP, "user %s: no such user", login);
 		return ERR_NOT_FOUND;
 	}
-	if (!first || !sync_report(s, SYNC_ADD, "user %s", login))
-		return 0;
-	return await_external_user_create(s->db, s->who, login, name == NULL ? login : name,
-					  json_string_value(json_object_get(s->email, login)),
-					  id);
+	if (first && !s->options->dry_run)
+		rc = await_external_user_create(
+			s->db, s->who, login, name == NULL ? login : name,
+			json_string_value(json_object_get(s->email, login)), id);
+	if (first && rc == 0)
+		sync_report(s, SYNC_ADD, "user %s", login);
+	return rc;
 }
 
 int await_sync_person(struct sync *s, const char *login, int64_t *id)

@@ -68,10 +68,10 @@ static int await_one(struct members *t, const struct wanted_role *m)
 	rc = await_sync_person(t->s, m->name, &person);
 	if (rc < 0)
 		return rc == ERR_NOT_FOUND ? 0 : rc;
-	sync_report(t->s, kind, "member %s %s: %s", t->w->login, m->name, words[m->role]);
 	rc = await_set(t, m->name, person, (enum membership)m->role, &done);
 	if (rc < 0 || !done || kind == SYNC_MARK)
 		return rc;
+	sync_report(t->s, kind, "member %s %s: %s", t->w->login, m->name, words[m->role]);
 	if (m->role == MEMBERSHIP_OWNER)
 		t->owners++;
 	else if (now != NULL)

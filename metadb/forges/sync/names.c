@@ -18,6 +18,8 @@
 #include "proto/json/json_arena.h"
 #include "proto/model/name.h"
 
+constexpr size_t HASH_DIGITS_MIN = 20; /* GitHub does not document the length */
+
 struct names {
 	struct sync *s;
 	json_t *login;	  /* by name, or id at a forge; "": a conflict, "?…": they wait */
@@ -178,6 +180,29 @@ static void wait_for(struct names *n, const struct wanted_role *one)
 		json_array_append_new(n->s->waits, json_string(one->name));
 }
 
+/* Reports a user of the forge who is matched with no account. */
+static int await_tell_unmatched(struct names *n, const struct wanted_role *one)
+{
+	const char *login = login_from_outside(n->s->arena, one->name, strlen(one->name));
+	const char *issuer = n->s->forge->issuer;
+	struct account namesake;
+	int rc = await_account_by_login(n->s->db, n->s->arena, login, &namesake);
+
+	if (rc < 0 && rc != ERR_NOT_FOUND)
+		return rc;
+	if (rc < 0 || namesake.kind != ACCOUNT_USER || *issuer == '\0' || one->subject == NULL)
+		sync_report(n->s, SYNC_WAIT, "user %s: has no account in this registry yet",
+			    one->name);
+	else
+		sync_report(
+			n->s, SYNC_WAIT,
+			"user %s: the account %s is not linked to this forge user; if they are "
+			"the same person, a site administrator can link them with POST "
+			"admin/users/%s/identities {\"issuer\": \"%s\", \"subject\": \"%s\"}",
+			one->name, login, login, issuer, one->subject);
+	return 0;
+}
+
 static int await_learn_at_forge(struct names *n, const char *key, const struct wanted_role *one)
 {
 	bool by_name = n->s->forge->same_logins;
@@ -195,14 +220,28 @@ static int await_learn_at_forge(struct names *n, const char *key, const struct w
 	if (rc == ERR_CONFLICT) {
 		tell_taken(n, one->name,
 			   login_from_outside(n->s->arena, one->name, strlen(one->name)));
-	} else if (rc < 0) {
-		sync_report(n->s, reserved ? SYNC_SKIP : SYNC_WAIT, "user %s: %s", one->name,
-			    reserved ? "the account with this name belongs to "
-				       "another user of the forge"
-				     : "has no account in this registry yet");
+	} else if (reserved) {
+		sync_report(n->s, SYNC_SKIP,
+			    "user %s: the account with this name belongs to "
+			    "another user of the forge",
+			    one->name);
 	}
 	json_object_set_new(n->login, key, json_string(found));
-	return 0;
+	return rc == ERR_NOT_FOUND && !reserved ? await_tell_unmatched(n, one) : 0;
+}
+
+/*
+ * GitHub keeps a suspended managed user as a member, and only replaces the name with a hash,
+ * which may be followed by _ and the enterprise's code. A user who has always had such a name
+ * has it in this registry too.
+ */
+static bool is_suspended(const struct names *n, const char *name, const char *login)
+{
+	size_t digits = strspn(name, "0123456789abcdef");
+
+	return n->s->forge != NULL && n->s->forge->kind == FORGE_GITHUB && *login != '?' &&
+	       digits >= HASH_DIGITS_MIN && (name[digits] == '_' || name[digits] == '\0') &&
+	       strncmp(name, login, digits) != 0;
 }
 
 /* The first address that the document gives for somebody counts. */
@@ -233,6 +272,16 @@ static int await_roles(struct names *n, struct wanted_roles *roles)
 		login = text_of(n->login, key);
 		if (rc < 0 || login == NULL) /* NULL: it is no text that JSON could have */
 			return rc;
+		if (is_suspended(n, one->name, login)) {
+			if (roles == &n->s->wanted.organization[0].members)
+				sync_report(n->s, SYNC_WAIT,
+					    "user %s: counts as suspended, because GitHub has "
+					    "replaced the name with a hash; if the user has "
+					    "chosen %s, rename the account to it",
+					    login, one->name);
+			login = arena_printf(n->s->arena, "?%s", one->name);
+			one->subject = NULL; /* for await_sync_offboard(), no member */
+		}
 		if (*login == '?') {
 			one->name_conflict = true;
 			one->name = arena_strdup(n->s->arena, login);

@@ -14,7 +14,8 @@ static json_t *members_of(struct arena *a, const struct wanted_organization *w)
 	json_t *members = arena_own_json(a, json_object());
 
 	for (size_t i = 0; i < w->members.count; i++)
-		json_object_set_new(members, w->members.at[i].subject, json_object());
+		if (w->members.at[i].subject != NULL)
+			json_object_set_new(members, w->members.at[i].subject, json_object());
 	for (size_t i = 0; i < w->repositories; i++) {
 		const struct wanted_roles *people = &w->repository[i].people;
 		const char *id = arena_printf(a, "%lld", (long long)w->repository[i].forge_id);

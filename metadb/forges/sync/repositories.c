@@ -52,13 +52,15 @@ static int await_make(struct repositories *t, const struct wanted_repository *w,
 {
 	const char *what =
 		arena_printf(t->s->arena, "repository %s/%s", t->w->login, w->fields.name);
+	int rc = 0;
 
 	*id = 0;
-	if (!sync_report(t->s, SYNC_ADD, "%s", what))
-		return 0;
-	return refused(t, what,
-		       await_repository_create(t->s->db, t->s->who, t->organization,
-					       document(t, &w->fields), id));
+	if (!t->s->options->dry_run)
+		rc = await_repository_create(t->s->db, t->s->who, t->organization,
+					     document(t, &w->fields), id);
+	if (rc == 0)
+		sync_report(t->s, SYNC_ADD, "%s", what);
+	return refused(t, what, rc);
 }
 
 /* Adds the name of a text that differs to *what, and sets *wanted to NULL if it does not. */
@@ -197,11 +199,12 @@ static int await_one(const struct share *h, const struct wanted_role *w)
 	if (rc < 0)
 		return rc == ERR_NOT_FOUND ? 0 : rc;
 	what = arena_printf(s->arena, "%s %s %s", h->kind, h->repository, w->name);
-	if (!sync_report(s, kind, "%s: %s", what,
-			 repository_role_name((enum repository_role)w->role)) ||
-	    h->id == 0)
-		return 0;
-	return refused(h->t, what, h->await_set(h, w->name, id, (enum repository_role)w->role));
+	if (!s->options->dry_run)
+		rc = h->await_set(h, w->name, id, (enum repository_role)w->role);
+	if (rc == 0)
+		sync_report(s, kind, "%s: %s", what,
+			    repository_role_name((enum repository_role)w->role));
+	return refused(h->t, what, rc);
 }
 
 static bool wants(const struct wanted_roles *roles, const char *name)

@@ -92,8 +92,8 @@ int await_sync_status(struct sync *s) MUST_CHECK;
 /* Exit status. */
 int keeper_sync(const struct sync_options *o);
 
-/* Prints and counts a change before it is made. True: make it; false: it is a dry run, or
- * skipped. */
+/* Prints and counts a change. True: make it; false: it is a dry run, or skipped. An addition is
+ * reported only after it has succeeded. */
 bool sync_report(struct sync *s, enum sync_kind kind, const char *fmt, ...) PRINTF_LIKE(3, 4);
 /* What becomes of a role that is to be this one? now: NULL, if there is none. SYNC_SKIP: it
  * stays. */

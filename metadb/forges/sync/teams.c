@@ -6,7 +6,10 @@
 
 #include "metadb/accounts/forges.h"
 #include "metadb/forges/sync/sync.h"
+#include "proto/base/utf8.h"
 #include "proto/json/json_arena.h"
+
+constexpr int NAME_CHOICES = 3;
 
 /* It has its name, and is still another one at the forge, which has got a new name there. */
 static bool another(const struct team_row *row, const struct wanted_team *w)
@@ -98,6 +101,48 @@ static json_t *parent_json(int64_t id)
 	return id == 0 ? json_null() : json_integer(id);
 }
 
+/*
+ * The names that a forge's team may get, in order. The forge distinguishes teams whose names or
+ * slugs would be equal here, such as C++ and C#.
+ */
+static const char *name_choice(const struct teams *t, const struct wanted_team *w, int choice)
+{
+	const char *name =
+		choice == 1 ? arena_printf(t->s->arena, "%s (%s)", w->name, w->slug) : NULL;
+
+	if (choice == 0 || t->s->forge == NULL)
+		return w->name;
+	return name != NULL && utf8_count(name) <= TEAM_NAME_MAX
+		       ? name
+		       : arena_printf(t->s->arena, "team-%lld", (long long)w->forge_id);
+}
+
+/* A team keeps the choice that it has got, so that its slug is stable. */
+static bool has_name(const struct teams *t, const struct team_row *row,
+		     const struct wanted_team *w, int (*compare)(const char *, const char *))
+{
+	for (int choice = 0; choice < NAME_CHOICES; choice++)
+		if (compare(row->name, name_choice(t, w, choice)) == 0)
+			return true;
+	return false;
+}
+
+/* Creates or changes a team. If `fields` has a name, it becomes the first free choice. */
+static int await_store(struct teams *t, size_t i, json_t *fields)
+{
+	for (int choice = 1;; choice++) {
+		int rc = t->id[i] != 0 ? await_team_update(t->s->db, &t->who, t->id[i], fields)
+				       : await_team_create(t->s->db, &t->who, t->organization,
+							   fields, &t->id[i]);
+
+		if ((rc != TEAM_NAME_TAKEN && rc != TEAM_NAME_EMPTY) || t->s->forge == NULL ||
+		    choice == NAME_CHOICES || json_object_get(fields, "name") == NULL)
+			return rc;
+		json_object_set_new(fields, "name",
+				    json_string(name_choice(t, &t->w->team[i], choice)));
+	}
+}
+
 static int await_make(struct teams *t, size_t i, int64_t parent)
 {
 	const struct wanted_team *w = &t->w->team[i];
@@ -106,13 +151,14 @@ static int await_make(struct teams *t, size_t i, int64_t parent)
 				       w->description, "privacy",
 				       w->secret == 1 ? PRIVACY_SECRET : PRIVACY_CLOSED,
 				       "parent_id", parent_json(parent)));
+	int rc;
 
 	if (t->s->forge == NULL)
 		json_object_set_new(fields, "suggested_slug", json_string(w->slug));
-	if (!sync_report(t->s, SYNC_ADD, "team %s/%s", t->w->login, w->slug))
-		return 0;
-	return refused(
-		t, w, await_team_create(t->s->db, &t->who, t->organization, fields, &t->id[i]));
+	rc = t->s->options->dry_run ? 0 : await_store(t, i, fields);
+	if (rc == 0)
+		sync_report(t->s, SYNC_ADD, "team %s/%s", t->w->login, w->slug);
+	return refused(t, w, rc);
 }
 
 /* parent: -1 leaves it unchanged. */
@@ -124,7 +170,7 @@ static int await_change(struct teams *t, size_t i, const struct team_row *now, i
 	int rc;
 
 	t->id[i] = now->id;
-	if (strcmp(w->name, now->name) != 0 &&
+	if (!has_name(t, now, w, strcmp) &&
 	    (t->s->forge != NULL || strcmp(w->name, w->slug) != 0)) {
 		json_object_set_new(c, "name", json_string(w->name));
 		what = arena_printf(t->s->arena, "%s name", what);
@@ -145,7 +191,7 @@ static int await_change(struct teams *t, size_t i, const struct team_row *now, i
 	if (*what == '\0' ||
 	    !sync_report(t->s, SYNC_CHANGE, "team %s/%s:%s", t->w->login, w->slug, what))
 		return 0;
-	rc = await_team_update(t->s->db, &t->who, now->id, c);
+	rc = await_store(t, i, c);
 	if ((rc == TEAM_NAME_TAKEN || rc == TEAM_NAME_EMPTY) &&
 	    json_object_get(c, "parent_id") != NULL && t->s->forge != NULL) {
 		(void)refused(t, w, rc);
@@ -179,12 +225,12 @@ static int await_member(struct teams *t, size_t i, const struct role_rows *membe
 	rc = await_sync_person(t->s, m->name, &person);
 	if (rc < 0)
 		return rc == ERR_NOT_FOUND ? 0 : rc;
-	if (!sync_report(t->s, kind, "member %s/%s %s: %s", t->w->login, slug, m->name,
-			 words[m->role]) ||
-	    t->id[i] == 0)
-		return 0;
-	rc = await_team_member_set(t->s->db, &t->who, t->id[i], person,
-				   (enum team_role)m->role);
+	if (!t->s->options->dry_run)
+		rc = await_team_member_set(t->s->db, &t->who, t->id[i], person,
+					   (enum team_role)m->role);
+	if (rc == 0)
+		sync_report(t->s, kind, "member %s/%s %s: %s", t->w->login, slug, m->name,
+			    words[m->role]);
 	if (rc == ERR_NOT_FOUND || rc == ERR_CONFLICT || rc == ERR_DENIED) {
 		sync_report(t->s, SYNC_SKIP, "member %s/%s %s: cannot be a member", t->w->login,
 			    slug, m->name);
@@ -266,7 +312,10 @@ static int await_team(struct teams *t, size_t i, int depth)
 	if (rc == 0 && t->s->forge != NULL && t->id[i] != 0 && !t->s->options->dry_run &&
 	    (now == NULL || now->forge_id != w->forge_id))
 		rc = await_forge_team(t->s->db, t->id[i], w->forge_id);
-	return rc < 0 ? rc : await_members(t, i);
+	/* Another team with the same name must not adopt this one too. */
+	if (now != NULL && t->s->forge != NULL)
+		t->rows->team[now - t->rows->team].forge_id = w->forge_id;
+	return rc < 0 || (t->id[i] == 0 && !t->s->options->dry_run) ? rc : await_members(t, i);
 }
 
 static bool kept(const struct teams *t, const struct team_row *row)
@@ -321,8 +370,7 @@ static int await_free_names(struct teams *t)
 				 (another(row, w) && (strcasecmp(w->slug, row->slug) == 0 ||
 						      strcasecmp(w->name, row->name) == 0));
 		}
-		if (!needed ||
-		    (own == NULL ? t->s->keeps : strcasecmp(own->name, row->name) == 0))
+		if (!needed || (own == NULL ? t->s->keeps : has_name(t, row, own, strcasecmp)))
 			continue;
 		c = json_pack("{s:s, s:o}", "slug", "", "name",
 			      json_sprintf("%.70s-old-%lld", row->slug, (long long)row->id));
