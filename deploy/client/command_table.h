@@ -679,7 +679,7 @@ COMMAND("github link ORG [--url URL]",
 	"--url your GitHub Enterprise Server (default: https://github.com)\n"
 	"$ github link acme")
 COMMAND("github connect [ORG]… [--app-id ID] [--client-id ID] [--client-secret FILE] "
-	"[--private-key FILE] [--url URL] [--no-ci]",
+	"[--private-key FILE] [--url URL] [--no-ci] [--enterprise SLUG] [--max-age DURATION]",
 	"tests and stores the connection to GitHub, for sign-in, sync and CI jobs; whatever "
 	"is omitted stays as it is",
 	github_connect,
@@ -688,6 +688,8 @@ COMMAND("github connect [ORG]… [--app-id ID] [--client-id ID] [--client-secret
 	"--client-secret a file with a client secret, or `-` to be asked for it\n"
 	"--private-key the .pem file with a private key\n"
 	"--url your GitHub Enterprise Server (default: https://github.com)\n"
+	"--enterprise trust this enterprise's own issuer for GitHub Actions, or `none`\n"
+	"--max-age how long a sign-in with GitHub lasts (default: 30d)\n"
 	"--no-ci do not add the rules that let the organizations' workflows push\n"
 	"$ github connect acme --app-id 12 --client-id Iv23 --client-secret - "
 	"--private-key app.pem")

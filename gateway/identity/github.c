@@ -57,10 +57,29 @@ static void add_role(struct arena *a, const json_t *membership, json_int_t user,
 			 row_text(organization, "name"), role != NULL ? role : "");
 }
 
-static int await_membership(struct fetch *f, struct arena *a, const json_t *organizations,
-			    const char *login, json_int_t id, json_t *roles)
+/* GitHub's message, if any. Any of its users gets this far, so the connected organizations'
+ * names are hidden. */
+static void keep_message(const struct fetch *f, struct arena *a, const json_t *organizations,
+			 struct github_user *out)
 {
-	json_t *organization, *found, *one;
+	char *text = arena_strdup(a, fetch_message(f));
+	json_t *organization;
+	size_t i;
+
+	json_array_foreach(organizations, i, organization) {
+		const char *name = row_text(organization, "name");
+
+		for (char *at; *name != '\0' && (at = strcasestr(text, name)) != NULL;)
+			memset(at, '*', strlen(name));
+	}
+	if (*text != '\0' && fetch_status(f) != 404)
+		out->message = text;
+}
+
+static int await_membership(struct fetch *f, struct arena *a, const json_t *organizations,
+			    const char *login, json_int_t id, struct github_user *out)
+{
+	json_t *organization, *found, *one, *roles = out->organizations;
 	int rc = ERR_NOT_FOUND;
 	size_t i, j;
 
@@ -73,6 +92,7 @@ static int await_membership(struct fetch *f, struct arena *a, const json_t *orga
 			add_role(a, found, id, organization, roles);
 		else if (fetch_status(f) != 403 && fetch_status(f) != 404)
 			rc = log_failure(f);
+		keep_message(f, a, organizations, out);
 		if (!is_responsive(f))
 			break;
 	}
@@ -80,12 +100,14 @@ static int await_membership(struct fetch *f, struct arena *a, const json_t *orga
 		return json_object_size(roles) > 0 ? 0 : rc;
 	/* An organization may have been renamed since the last sync. */
 	if (await_fetch_list(f, a, "user/memberships/orgs?state=active&per_page=100", &found) <
-	    0)
+	    0) {
 		log_failure(f);
-	else
-		json_array_foreach(found, i, one)
-			json_array_foreach(organizations, j, organization)
-				add_role(a, one, id, organization, roles);
+		keep_message(f, a, organizations, out);
+		return is_responsive(f) ? rc : ERR_UNAVAILABLE;
+	}
+	json_array_foreach(found, i, one)
+		json_array_foreach(organizations, j, organization)
+			add_role(a, one, id, organization, roles);
 	return json_object_size(roles) > 0 ? 0 : rc;
 }
 
@@ -124,6 +146,7 @@ int await_github_user(struct worker *w, struct arena *a, const struct issuer *i,
 	f = fetch_open_interactive(w->outgoing, a, row_text(connection, "api_url"),
 				   r.access_token);
 	rc = await_fetch_object(f, a, "user", &user);
+	keep_message(f, a, json_object_get(connection, "organizations"), out);
 	if (rc < 0)
 		return rc == -ECANCELED ? rc : log_failure(f);
 	id = json_integer_value(json_object_get(user, "id"));
@@ -137,7 +160,7 @@ int await_github_user(struct worker *w, struct arena *a, const struct issuer *i,
 					    "email", strict_json_text(user, "email")));
 	out->organizations = arena_own_json(a, json_object());
 	rc = await_membership(f, a, json_object_get(connection, "organizations"), login, id,
-			      out->organizations);
+			      out);
 	out->teams = rc == 0 ? await_teams(f, a) : NULL;
 	return rc;
 }
@@ -147,7 +170,9 @@ int await_github_user(struct worker *w, struct arena *a, const struct issuer *i,
 static void report_failure(const struct fetch *f, const char *url, json_t *problems)
 {
 	log_failure(f);
-	if (!is_responsive(f) || fetch_status(f) == 200)
+	if (*fetch_message(f) != '\0' && fetch_status(f) != 404)
+		REPORT("%s", fetch_error(f));
+	else if (!is_responsive(f) || fetch_status(f) == 200)
 		REPORT("%s is unreachable or returned an invalid response; the gateway's log "
 		       "has the reason",
 		       url);
@@ -191,8 +216,14 @@ static void check_installation(json_t *organization, const json_t *found, json_t
 				       json_pack("{s:I, s:s}", "id", id, "name", login));
 }
 
+#define ROLES_UNSEEN                                                                        \
+	"The roles for all repositories of %s are not synced. Add the permission \"Custom " \
+	"organization roles: read\" in the App's settings, and accept the change in the "   \
+	"organization's."
+
 void await_github_check(struct worker *w, struct arena *a, const json_t *connection,
-			const char *client_secret, const char *jwt, json_t *problems)
+			const char *client_secret, const char *jwt, json_t *problems,
+			json_t *notes)
 {
 	const char *url = row_text(connection, "api_url"), *page;
 	struct fetch *f = fetch_open_interactive(w->outgoing, a, url, jwt);
@@ -214,7 +245,9 @@ void await_github_check(struct worker *w, struct arena *a, const json_t *connect
 		       (long long)row_int(connection, "app_id"));
 	page = strict_json_text(app, "html_url");
 	json_array_foreach(json_object_get(connection, "organizations"), i, organization) {
-		const char *name = row_text(organization, "name");
+		/* check_installation() replaces the original. */
+		const char *name = arena_strdup(a, row_text(organization, "name"));
+		size_t before = json_array_size(problems);
 		const json_t *found;
 
 		if (await_fetch_find_installation(
@@ -227,5 +260,14 @@ void await_github_check(struct worker *w, struct arena *a, const json_t *connect
 			REPORT("the App is not installed in %s; install it at "
 			       "%s/installations/new",
 			       name, page != NULL ? page : "APP_PAGE");
+		if (json_array_size(problems) > before)
+			continue;
+		if (!fetch_sees_roles(found))
+			json_array_append_new(notes, json_sprintf(ROLES_UNSEEN, name));
+		if (await_fetch_try_installation(f, a, found) == 0)
+			continue;
+		REPORT("a request of sync or sign-in fails in %s: %s", name, fetch_error(f));
+		if (!is_responsive(f))
+			return;
 	}
 }

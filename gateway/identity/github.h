@@ -15,11 +15,14 @@
 	"{\"match\": {\"sub\": \"*\"}, \"login\": \"{preferred_username}\", \"name\": " \
 	"\"{name}\", \"email\": \"{email}\"}"
 
-/* The arena owns the members. The last two are for await_github_roles_grant(). */
+/* The arena owns the members. `organizations` and `teams` are for
+ * await_github_roles_grant(). */
 struct github_user {
 	json_t *claims; /* as in an ID token */
 	json_t *organizations;
 	json_t *teams;
+	const char
+		*message; /* GitHub's reason for a failure, fit for a stranger; may be NULL */
 };
 
 /*
@@ -32,8 +35,10 @@ int await_github_user(struct worker *w, struct arena *a, const struct issuer *i,
 		      struct github_user *out, const char **why) MUST_CHECK;
 
 /*
- * Appends a sentence to `problems` for everything that is wrong or missing. Sets the `id` of
- * each organization that has none, and its `name` to the current one. `jwt` is the App's.
+ * Appends a sentence to `problems` for everything that is wrong or missing, and to `notes` for
+ * an optional permission. Sets the `id` of each organization that has none, and its `name` to
+ * the current one. `jwt` is the App's.
  */
 void await_github_check(struct worker *w, struct arena *a, const json_t *connection,
-			const char *client_secret, const char *jwt, json_t *problems);
+			const char *client_secret, const char *jwt, json_t *problems,
+			json_t *notes);

@@ -51,6 +51,32 @@ static int await_check(struct request *rq, struct workload *w)
 	return rc;
 }
 
+/* The text goes into log lines and into a quoted parameter of a header. */
+static const char *printable(struct arena *a, const char *text)
+{
+	char *copy = arena_strdup(a, text);
+
+	for (char *c = copy; *c != '\0'; c++)
+		if (*c <= ' ' || *c > '~' || *c == '"' || *c == '\\')
+			*c = '?';
+	return copy;
+}
+
+static const char *describe_unknown_issuer(struct arena *a, const json_t *claims)
+{
+	const json_t *audience = json_object_get(claims, "aud");
+	const char *first = json_string_value(json_array_get(audience, 0) ?: audience);
+
+	return arena_printf(
+		a,
+		"the token's issuer and audience are not registered or are disabled "
+		"(issuer %.200s, audience %.200s%s); a site administrator can compare "
+		"them with `packhouse issuer list`",
+		printable(a, strict_json_text(claims, "iss") ?: "none"),
+		printable(a, first ?: "none"),
+		json_array_size(audience) > 1 ? " and others" : "");
+}
+
 int await_workload_verify(struct request *rq, const char *text, struct workload *out)
 {
 	const struct issuer *issuers;
@@ -65,24 +91,13 @@ int await_workload_verify(struct request *rq, const char *text, struct workload 
 				  json_object_get(out->token.claims, "aud"), &issuers);
 	if (count < 0)
 		return count;
-	out->why = "the token's issuer and audience are not registered or are disabled; "
-		   "a site administrator can compare them with admin/issuers";
+	if (count == 0)
+		out->why = describe_unknown_issuer(rq->arena, out->token.claims);
 	for (int i = 0; i < count && (rc == ERR_DENIED || rc == ERR_UNAVAILABLE); i++) {
 		out->issuer = issuers[i];
 		rc = await_check(rq, out);
 	}
 	return rc;
-}
-
-/* The text goes into log lines and into a quoted parameter of a header. */
-static const char *printable(struct arena *a, const char *text)
-{
-	char *copy = arena_strdup(a, text);
-
-	for (char *c = copy; *c != '\0'; c++)
-		if (*c <= ' ' || *c > '~' || *c == '"' || *c == '\\')
-			*c = '?';
-	return copy;
 }
 
 /* Refuses a repository or an owner that has taken the name of another one. */

@@ -14,6 +14,7 @@ int await_github_get(struct metadb *db, struct arena *a, json_t **out)
 			"g.private_key AS _private_key, coalesce(o.list, '[]') AS "
 			"organizations, coalesce(o.logins, '{}') AS local_names, "
 			"'/login/oidc/' || i.id AS \"login_url:url\", "
+			"g.enterprise, s.renewal_limit, "
 			"s.updated_at FROM github_app g JOIN issuer_sign_in s USING "
 			"(issuer_id) JOIN issuer i ON i.id = g.issuer_id, (SELECT "
 			"json_agg(json_build_object('name', c.name, 'id', c.github_id) ORDER "

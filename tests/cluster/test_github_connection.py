@@ -87,12 +87,14 @@ def test_registration_link_asks_only_for_read_access(cluster, admin, url, origin
     assert parse_qs(urlsplit(link).query) == {
         "name": ["acme-packhouse"], "url": [cluster.url()], "public": ["false"], "webhook_active": ["false"],
         "callback_urls[]": [f"{cluster.url()}/login/oidc/github/callback"],
-        "members": ["read"], "metadata": ["read"], "organization_administration": ["read"]}
+        "members": ["read"], "metadata": ["read"], "organization_administration": ["read"],
+        "organization_custom_org_roles": ["read"]}
 
 
 def test_invalid_settings_change_nothing(cluster, github):
     user, one = cluster.new_user().login, {"name": github.name, "id": 1}
     for field, value in (("url", "http://git.example.org"), ("url", f"{github.url}/api/v3"), ("private_key", "secret"),
+                         ("enterprise", "a/b"),
                          ("organizations", [{"name": "a/../b", "id": 1}]), ("organizations", [one, {**one, "id": 2}]),
                          ("organizations", [one, {"name": "other", "id": 1}]),
                          ("organizations", [one, {"name": user, "id": 2}])):
@@ -110,6 +112,10 @@ def test_the_test_names_what_is_missing(cluster, github):
     assert "the App ID and the private key" in problems(cluster, github.settings(app_id=1))
     assert "incorrect_client_credentials" in problems(cluster, github.settings(client_secret="wrong"))
     assert "not that of the App" in problems(cluster, github.settings(client_id="other"))
+    github.new_token_statuses = [401]
+    del github.installation["permissions"]["organization_custom_org_roles"]
+    result = ok(cluster.admin("POST", f"{PATH}/test", github.settings()), 200).json()
+    assert result["ok"] and "Custom organization roles" in result["notes"][0]
     github.installation.update(permissions={}, repository_selection="selected", suspended_at="2026-01-01T00:00:00Z")
     assert re.search("(?s)Members: read.*Metadata: read.*suspended.*All repositories",
                      problems(cluster, github.settings()))
@@ -196,7 +202,7 @@ def test_a_member_has_their_roles_at_the_first_sign_in(cluster, github):
     wait_for("the team is not synced", lambda: cluster.query(
         "SELECT FROM team t JOIN account o ON o.id = t.organization_id WHERE o.login = %s AND t.forge_id > 0",
         github.name.lower()))
-    github.odd = lambda path, query: (500, {}) if path.endswith("/repos") else None  # stops the syncs
+    github.odd = lambda path, query: (501, {}) if path.endswith("/repos") else None  # stops the syncs
     login = new_member(github)
     web, github.page_size = github.teams.pop("web"), 100
     for number in range(1100):
@@ -244,6 +250,58 @@ def test_only_active_members_sign_in(cluster, connected):
     connected.signed_in(cluster, login)
     connected.members.remove(login)
     assert "as a member" in refusal(login)
+
+
+def test_sign_in_shows_what_github_said(cluster, connected):
+    """For the responses, see github/docs, rate-limits-for-the-rest-api.md and the pages on IP allow lists."""
+    def respond(part, message):
+        connected.odd = lambda path, _query: (403, {"message": message}) if part in path else None
+
+    login = new_member(connected)
+    respond("/memberships/", f"the {connected.name.lower()} organization has an IP allow list")
+    text = ok(connected.sign_in(Browser(cluster), login), 403).text
+    assert "has an IP allow list" in text and connected.name.lower() not in text.lower()
+    for part, name in ("/memberships/", login), ("/user/memberships/", "stranger"):
+        respond(part, "API rate limit exceeded")
+        assert "API rate limit exceeded" in ok(connected.sign_in(Browser(cluster), name), 503).text
+    limits = [(403, {}, {"Retry-After": "1"})]
+    connected.odd = lambda path, _query: limits.pop() if limits and "/memberships/" in path else None
+    connected.signed_in(cluster, login)
+
+
+@pytest.mark.large
+@pytest.mark.parametrize("end", ["/members", "/memberships/founder"])
+def test_the_test_makes_the_requests_of_sync_and_sign_in(cluster, github, end):
+    github.odd = lambda path, _query: (403, {"message": "an IP allow list is on"}) if path.endswith(end) else None
+    assert "status 403 (an IP allow list is on)" in problems(cluster, github.settings())
+
+
+def test_sign_in_ends_at_the_renewal_limit(cluster, connected, admin):
+    """Without SCIM, GitHub keeps a member whom the identity provider has disabled."""
+    browser = connected.signed_in(cluster, login := new_member(connected))
+    assert ok(cluster.admin("GET", PATH), 200).json()["renewal_limit"] == 30 * 86400
+    cluster.query("UPDATE account_identity SET last_used_at = now() - interval '8 days' WHERE issuer_id IN"
+                  " (SELECT issuer_id FROM github_app)")
+    ok(browser.call("GET", "user"), 200)
+    assert str(7 * 86400) in admin("github", "connect", "--max-age", "7d")
+    wait_for("the sign-in does not end", lambda: browser.call("GET", "user").status_code == 401)
+    assert login_of(connected.signed_in(cluster, login)) == login
+
+
+def test_enterprise_has_its_own_issuer(cluster, connected, admin):
+    """See github/docs, actions/reference/security/oidc.md."""
+    issuer, audience = f"{connected.url}/_services/token/acme-inc", urlsplit(cluster.url()).netloc
+    with contextlib.closing(Issuer([Key("ES256", "key")])) as keys:
+        token = keys.token(iss=issuer, aud=audience, repository=f"{connected.name}/app", repository_id="7",
+                           repository_owner_id=str(connected.id_of("organization")))
+        assert f"(issuer {issuer}, audience {audience})" in ok(exchange(cluster, token), 400).text
+        admin("github", "connect", "--enterprise", "acme-inc")
+        cluster.query("UPDATE issuer SET jwks = %s WHERE url = %s", json.dumps(keys.jwks()), issuer)
+    ok(exchange(cluster, token), 200)
+    shown = ok(cluster.admin("PUT", PATH, connected.settings()), 200).json()
+    assert (shown["enterprise"], shown["ci_organizations"]) == ("acme-inc", [connected.name])
+    admin("github", "connect", "--enterprise", "none", "--no-ci")
+    assert ok(cluster.admin("GET", PATH), 200).json()["enterprise"] is None
 
 
 def test_members_have_no_base_permission_until_it_is_known(cluster, github):

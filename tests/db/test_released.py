@@ -367,6 +367,25 @@ class Released(unittest.TestCase):
                          ["idle|1|30", "lapsed|0|30"])
 
     @pytest.mark.large
+    def test_limit_of_github_sign_ins_starts_at_the_upgrade(self):
+        released("github", next(dump for dump in RELEASED if dump.name.startswith("0.7.0")))
+        sql("github", """
+            DELETE FROM account_identity; DELETE FROM github_app;
+            INSERT INTO issuer (url, audience, algorithms) VALUES ('https://git.example/login/oauth', 'new', 1);
+            INSERT INTO issuer_sign_in (issuer_id, client_id, scopes, subject_claim)
+            SELECT id, 'x', '', 'sub' FROM issuer WHERE audience = 'new';
+            INSERT INTO github_app SELECT id, 'https://git.example/api/v3', 1, '' FROM issuer WHERE audience = 'new';
+            INSERT INTO account (kind, login) VALUES (1, 'idle');
+            INSERT INTO account_identity (issuer_id, subject, account_id, last_used_at)
+            SELECT issuer_id, '1', id, now() - interval '60 days' FROM account, github_app WHERE login = 'idle'""")
+        migrate("github")
+        self.assertEqual(sql("github", """
+            SELECT (account_state(i.account_id)).state, round(extract(epoch FROM r.due_at - now()) / 86400),
+                r.due_at = renewal_limit_at(i, s)
+            FROM account_identity i JOIN identity_renewal r ON r.identity_id = i.id
+            JOIN issuer_sign_in s ON s.issuer_id = i.issuer_id"""), ["active|30|t"])
+
+    @pytest.mark.large
     def test_former_identities_and_public_logins_come_from_the_audit_log(self):
         released("logins", RELEASED[3])
         sql("logins", """

@@ -14,6 +14,8 @@ static const struct option_field SETTINGS[] = {
 	{"--client-id", "client_id", FIELD_TEXT},
 	{"--client-secret", "client_secret", FIELD_SECRET_OR_NONE},
 	{"--private-key", "private_key", FIELD_FILE_OR_NONE},
+	{"--enterprise", "enterprise", FIELD_TEXT_OR_NONE},
+	{"--max-age", "renewal_limit", FIELD_TEXT},
 	{},
 };
 
@@ -65,6 +67,8 @@ static void show_connection(const json_t *connection)
 			    COLUMN("client ID", "client_id"),
 			    {"organizations", "local_names", as_local_names},
 			    {"jobs register repositories of", "ci_organizations", as_ci},
+			    COLUMN("enterprise", "enterprise"),
+			    COLUMN("renewal limit seconds", "renewal_limit"),
 			    COLUMN("callback URL", "callback_url"),
 			    COLUMN("sign in at", "login_url")));
 }
@@ -80,6 +84,8 @@ static json_t *run_test(const json_t *settings, const char *consequence)
 	json_t *result = request("POST", GITHUB "/test", settings), *problem;
 	size_t i;
 
+	json_array_foreach(member(result, "notes"), i, problem)
+		notice("%s", as_text(problem));
 	if (json_is_true(member(result, "ok")))
 		return result;
 	if (option("--json") != NULL)
@@ -145,7 +151,8 @@ void github_connect(void)
 	confirm_warnings(member(result, "warnings"));
 	/* Replacing a secret must not bring back rules that an administrator has deleted. */
 	json_object_set(body, "ci",
-			json_boolean(operand(0) != NULL && option("--no-ci") == NULL));
+			json_boolean((operand(0) != NULL || option("--enterprise") != NULL) &&
+				     option("--no-ci") == NULL));
 	show_connection(request("PUT", GITHUB, body));
 }
 

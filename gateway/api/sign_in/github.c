@@ -29,9 +29,10 @@ struct addresses {
 	const char *web, *api, *ci_issuer;
 };
 
-/* `url` may be NULL. Enterprise Cloud with data residency (ghe.com) is laid out as github.com.
- */
-static int read_url(struct request *rq, const char *url, struct addresses *out)
+/* `url` and `enterprise` may be NULL. Enterprise Cloud with data residency (ghe.com) is laid
+ * out as github.com. */
+static int read_url(struct request *rq, const char *url, const char *enterprise,
+		    struct addresses *out)
 {
 	struct arena *a = rq->arena;
 	struct outgoing_url parts;
@@ -56,6 +57,14 @@ static int read_url(struct request *rq, const char *url, struct addresses *out)
 		*out = (struct addresses){
 			url, arena_printf(a, "https://api.%s", parts.host),
 			arena_printf(a, "https://token.actions.%s", parts.host)};
+	if (enterprise == NULL)
+		return 0;
+	if (enterprise[strspn(enterprise, "abcdefghijklmnopqrstuvwxyz0123456789-_")] != '\0')
+		return api_json_wrong(
+			rq, RESOURCE, "enterprise",
+			"[github_enterprise_invalid] must be the enterprise's name as in "
+			"its URL, such as acme-inc");
+	out->ci_issuer = arena_printf(a, "%s/%s", out->ci_issuer, enterprise);
 	return 0;
 }
 
@@ -127,7 +136,8 @@ static int await_settings(struct request *rq, bool needs_ids, json_t **out, json
 	for (size_t i = 0; *stored == NULL && i < countof(required); i++)
 		if (json_object_get(*out, required[i]) == NULL)
 			return api_json_invalid(rq, RESOURCE, required[i], "missing_field");
-	status = read_url(rq, strict_json_text(*out, "url"), &at);
+	status = read_url(rq, strict_json_text(*out, "url"),
+			  strict_json_text(*out, "enterprise"), &at);
 	if (status != 0)
 		return status;
 	/* The stored secrets must not go to another server, whose user IDs differ too. */
@@ -161,7 +171,7 @@ int api_github_get(struct request *rq)
 			"`packhouse github link ORG`");
 	if (rc < 0)
 		return reply_failure(rq, rc, "looking up the connection to GitHub");
-	status = read_url(rq, row_text(row, "url"), &at);
+	status = read_url(rq, row_text(row, "url"), strict_json_text(row, "enterprise"), &at);
 	if (status != 0)
 		return status;
 	rc = await_github_ci_owners(rq->worker->metadb, rq->arena, at.ci_issuer, &owners);
@@ -230,6 +240,7 @@ int api_github_test(struct request *rq)
 {
 	json_t *settings, *stored, *effects,
 		*problems = arena_own_json(rq->arena, json_array());
+	json_t *notes = arena_own_json(rq->arena, json_array());
 	const char *secret, *key, *jwt = NULL;
 	int rc, status = await_settings(rq, false, &settings, &stored);
 
@@ -243,17 +254,17 @@ int api_github_test(struct request *rq)
 	if (jwt == NULL)
 		return reply_failure(rq, rc < 0 ? rc : ERR_CORRUPT,
 				     "decrypting the App's secrets");
-	await_github_check(rq->worker, rq->arena, settings, secret, jwt, problems);
+	await_github_check(rq->worker, rq->arena, settings, secret, jwt, problems, notes);
 	rc = await_github_connect_warnings(rq->worker->metadb, rq->arena,
 					   json_object_get(settings, "organizations"),
 					   &effects);
 	if (rc < 0)
 		return reply_failure(rq, rc, "comparing the connection's organizations");
 	return api_json_reply(rq, 200,
-			      json_pack("{s:b, s:O, s:O, s:O, s:s}", "ok",
+			      json_pack("{s:b, s:O, s:O, s:O, s:O, s:s}", "ok",
 					json_array_size(problems) == 0, "problems", problems,
-					"warnings", json_object_get(effects, "warnings"),
-					"organizations",
+					"notes", notes, "warnings",
+					json_object_get(effects, "warnings"), "organizations",
 					json_object_get(settings, "organizations"),
 					"callback_url", login_github_callback_url(rq)));
 }
@@ -265,7 +276,7 @@ int api_github_registration(struct request *rq)
 	int status = check_name(rq, "organization", name);
 
 	if (status == 0)
-		status = read_url(rq, request_query(rq, "url"), &at);
+		status = read_url(rq, request_query(rq, "url"), NULL, &at);
 	if (status != 0)
 		return status;
 	/* An App's name is unique on its server, and has at most 34 characters. */
@@ -276,7 +287,8 @@ int api_github_registration(struct request *rq)
 				  "%s/organizations/%s/settings/apps/new?name=%.24s-packhouse"
 				  "&url=%s&callback_urls%%5B%%5D=%s&public=false"
 				  "&webhook_active=false&members=read&metadata=read"
-				  "&organization_administration=read",
+				  "&organization_administration=read"
+				  "&organization_custom_org_roles=read",
 				  at.web, name, name,
 				  uri_escape(rq->arena, request_base_url(rq), ""),
 				  uri_escape(rq->arena, login_github_callback_url(rq), ""))));

@@ -46,8 +46,16 @@ int await_login_github_unlinked(struct request *rq, const struct issuer *i,
 		c->username, login);
 }
 
-int login_github_refuse_stranger(struct request *rq, const json_t *claims)
+int login_github_refuse_stranger(struct request *rq, const json_t *claims, const char *message)
 {
+	if (message != NULL)
+		return reply_error_by_kind(
+			rq, DENIED,
+			"[github_membership_refused username detail] "
+			"GitHub does not report %s as a member of an organization that is "
+			"connected to this registry, and responds: \"%s\". A site "
+			"administrator can check the connection with `packhouse github test`",
+			strict_json_text(claims, "preferred_username"), message);
 	return reply_error_by_kind(
 		rq, DENIED,
 		"[github_not_member username] "

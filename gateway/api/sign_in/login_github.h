@@ -8,8 +8,8 @@
 /* The callback URL of the GitHub App, which is registered before its issuer has an ID. */
 const char *login_github_callback_url(struct request *rq);
 
-/* Refuses a user who is in no connected organization. */
-int login_github_refuse_stranger(struct request *rq, const json_t *claims);
+/* Refuses a user who is in no connected organization. `message` is GitHub's, or NULL. */
+int login_github_refuse_stranger(struct request *rq, const json_t *claims, const char *message);
 /* Refuses a new user whose name is taken. */
 int login_github_refuse_name(struct request *rq, const struct identity_entered *e,
 			     const char *return_to);

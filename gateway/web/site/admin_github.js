@@ -1,6 +1,7 @@
 // /admin/github: connects the registry to GitHub through a GitHub App, and tests the connection.
 import {card, confirmDialog, el, field, fill, notice, onSubmit, showDialog, showInfo, splitList} from "./core.js";
 import {admin, adminPage, menuItem} from "./admin";
+import {formatDuration, normalizeDuration, spellDuration} from "./forms.js";
 import {texts} from "../text/admin_github";
 
 const PATH = "admin/github";
@@ -37,6 +38,8 @@ async function edit(old) {
 		input("client_id", {required: true, value: stored?.client_id}),
 		input("client_secret", {type: "password", autocomplete: "new-password", ...secret}),
 		input("private_key", {rows: "3", ...secret}, "textarea"),
+		input("renewal_limit", {required: true, value: formatDuration(stored?.renewal_limit ?? 30 * 86400)}),
+		input("enterprise", {value: stored?.enterprise, input: () => stored && (ci.checked = true)}),
 		el("div", {class: "choices"}, el("label", null, ci, stored ? texts.addRules : texts.trustJobs)),
 		result);
 	const read = (/** @type {string} */ name) => /** @type {any} */ (fields.querySelector(`[name=${name}]`)).value.trim();
@@ -49,6 +52,8 @@ async function edit(old) {
 			client_id: read("client_id"),
 			client_secret: read("client_secret") || undefined,
 			private_key: read("private_key") || undefined,
+			renewal_limit: normalizeDuration(read("renewal_limit")),
+			enterprise: read("enterprise") || null,
 		};
 		/** @type {Api.GitHubTest} */
 		const {ok, problems, warnings, organizations} = (await admin(`${PATH}/test`, {method: "POST", body})).data;
@@ -66,8 +71,10 @@ async function edit(old) {
 
 async function test() {
 	/** @type {Api.GitHubTest} */
-	const {ok, problems, callback_url} = (await admin(`${PATH}/test`, {method: "POST", body: {}})).data;
-	showInfo(texts.test, ok ? notice("good", texts.passed(callback_url)) : problemList(problems));
+	const {ok, problems, notes, callback_url} = (await admin(`${PATH}/test`, {method: "POST", body: {}})).data;
+	showInfo(texts.test, el("div", null,
+		ok ? notice("good", texts.passed(callback_url)) : problemList(problems),
+		notes.map(text => el("p", null, text))));
 }
 
 async function disconnect() {
@@ -81,6 +88,8 @@ function summary(connection, mayChange) {
 		[texts.labels.organizations, Object.entries(connection.local_names)
 			.map(([name, login]) => (name.toLowerCase() === login ? name : `${name} → ${login}`)).join(", ")],
 		[texts.registering, connection.ci_organizations.join(", ") || texts.nothing],
+		[texts.labels.enterprise, connection.enterprise ?? texts.nothing],
+		[texts.labels.renewal_limit, spellDuration(connection.renewal_limit)],
 		[texts.labels.app_id, String(connection.app_id)],
 		[texts.labels.client_id, connection.client_id],
 		[texts.callback, connection.callback_url],

@@ -18,11 +18,15 @@ export const texts = {
 		client_id: "Client ID",
 		client_secret: "Client secret",
 		private_key: "Private key",
+		renewal_limit: "Require a new sign-in after",
+		enterprise: "Enterprise with its own issuer",
 	},
 	/** @type {Record<string, string | undefined>} */
 	hints: {
 		organizations: "Separated by commas. Only their members have access, so removing one blocks its users.",
 		private_key: "The contents of the .pem file.",
+		renewal_limit: "A duration such as 30d. This also locks out users whom only your identity provider has disabled.",
+		enterprise: "Its slug, only if the issuer URL of its GitHub Actions tokens ends with that.",
 	},
 	unchanged: "Unchanged",
 	trustJobs: "Let all workflows of these organizations push, also from new repositories",

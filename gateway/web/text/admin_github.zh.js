@@ -29,11 +29,15 @@ export const texts = {
 		client_id: "客户端 ID",
 		client_secret: "客户端密钥",
 		private_key: "私钥",
+		renewal_limit: "多久后必须重新登录",
+		enterprise: "使用自有签发者的企业",
 	},
 	/** @type {Record<string, string | undefined>} */
 	hints: {
 		organizations: "以逗号分隔。只有这些组织的成员才有访问权限，移除组织会阻止其用户访问。",
 		private_key: ".pem 文件的内容。",
+		renewal_limit: "30d 这样的时长。仅在身份提供商处被停用的用户也会因此失去访问权限。",
+		enterprise: "企业的标识名（slug）；仅当其 GitHub Actions 令牌的签发者 URL 以此结尾时填写。",
 	},
 	unchanged: "保持不变",
 	trustJobs: "允许这些组织的所有工作流推送，包括新代码仓库的工作流",

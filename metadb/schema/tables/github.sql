@@ -5,7 +5,8 @@ CREATE TABLE github_app (
 	issuer_id bigint PRIMARY KEY REFERENCES issuer_sign_in ON DELETE CASCADE,
 	api_url text NOT NULL,		-- without a trailing slash
 	app_id bigint NOT NULL CHECK (app_id > 0),
-	private_key text NOT NULL	-- PEM, encrypted
+	private_key text NOT NULL,	-- PEM, encrypted
+	enterprise text		-- its slug, if the URL of its issuer for GitHub Actions ends with that
 );
 
 -- The organizations on GitHub whose members may sign in, and the organization here that follows each.

@@ -49,7 +49,10 @@ async function connect(page) {
 	await submitDialog(page);
 	assert.match(await words(page), /register repositories of\s+acme/);
 	await page.click("main button:text-is('Edit')");
+	await page.fill("#github-enterprise", "acme-inc");
+	await page.fill("#github-renewal_limit", "7d");
 	await submitDialog(page);
+	assert.match(await words(page), /register repositories of\s+acme\s.*acme-inc.*7 days/s);
 	await page.click("main button:text-is('Test')");
 	await page.waitForSelector("dialog >> text=GitHub accepts the credentials");
 

@@ -31,8 +31,7 @@ CREATE OR REPLACE FUNCTION accounts_unverified() RETURNS TABLE (account_id bigin
 	AND a.kind = :ACCOUNT_USER AND (p.max_sign_in_age IS NULL OR a.unlinked_verified_at IS NULL)
 	AND NOT EXISTS (SELECT FROM account_identity i WHERE i.account_id = a.id AND i.ended_at IS NULL
 		AND i.issuer_id = ANY (ARRAY(SELECT * FROM verifying_issuers()
-			UNION ALL SELECT s.issuer_id FROM issuer_sign_in s WHERE sign_ins_limited(s)
-			UNION ALL SELECT x.id FROM github_app g JOIN issuer x ON x.id = g.issuer_id AND x.enabled
+			UNION ALL SELECT s.issuer_id FROM issuer_sign_in s
 			UNION ALL SELECT x.id FROM issuer x, sign_in_policy l WHERE l.max_sign_in_age IS NOT NULL)))
 	AND EXISTS (SELECT FROM token t WHERE t.account_id = a.id AND t.kind = :TOKEN_PERSONAL AND t.revoked_at IS NULL
 		AND coalesce(t.expires_at > now(), true) AND NOT is_operator_token(t))

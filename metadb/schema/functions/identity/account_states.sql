@@ -43,11 +43,6 @@ CREATE OR REPLACE FUNCTION site_deadline(p_account bigint) RETURNS timestamptz L
 	SELECT (account_state(p_account)).deadline
 $$;
 
--- Whether the renewal limit applies to an issuer's sign-ins. GitHub, which has no scopes, offboards through its sync.
-CREATE OR REPLACE FUNCTION sign_ins_limited(s issuer_sign_in) RETURNS boolean LANGUAGE sql IMMUTABLE AS $$
-	SELECT s.renewal OR s.scopes <> ''
-$$;
-
 -- Whether an account has a sign-in, at this issuer or (NULL) at any, that at worst has grown too old.
 CREATE OR REPLACE FUNCTION sign_in_unrefused(p_account bigint, p_issuer bigint)
 RETURNS boolean LANGUAGE plpgsql STABLE AS $$
@@ -156,7 +151,7 @@ END $$;
 CREATE OR REPLACE FUNCTION identity_started() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
 BEGIN
 	DELETE FROM account_block WHERE account_id = NEW.account_id AND NEW.last_used_at IS NOT NULL;
-	PERFORM renewal_expect(NEW, s) FROM issuer_sign_in s WHERE s.issuer_id = NEW.issuer_id AND sign_ins_limited(s);
+	PERFORM renewal_expect(NEW, s) FROM issuer_sign_in s WHERE s.issuer_id = NEW.issuer_id;
 	RETURN NULL;
 END $$;
 

@@ -163,13 +163,17 @@ BEGIN
 	-- The defaults neither create nor match accounts, so a gateway that cannot check membership admits nobody new.
 	DELETE FROM issuer_sign_in WHERE issuer_id = it AND NOT EXISTS (SELECT FROM github_app);
 	INSERT INTO issuer_sign_in AS s (issuer_id, client_id, client_secret, authorization_url, token_url, scopes,
-		subject_claim)
-	VALUES (it, p ->> 'client_id', coalesce(p_secret, ''), base || '/authorize', base || '/access_token', '', 'sub')
+		subject_claim, renewal_limit)
+	VALUES (it, p ->> 'client_id', coalesce(p_secret, ''), base || '/authorize', base || '/access_token', '', 'sub',
+		coalesce((p ->> 'renewal_limit')::integer, 2592000))
 	ON CONFLICT (issuer_id) DO UPDATE
-	SET client_id = excluded.client_id, client_secret = coalesce(p_secret, s.client_secret), updated_at = now();
-	INSERT INTO github_app AS a (issuer_id, api_url, app_id, private_key)
-	VALUES (it, p ->> 'api_url', (p -> 'app_id')::bigint, coalesce(p_key, ''))
-	ON CONFLICT (issuer_id) DO UPDATE SET app_id = excluded.app_id, private_key = coalesce(p_key, a.private_key);
+	SET client_id = excluded.client_id, client_secret = coalesce(p_secret, s.client_secret), updated_at = now(),
+		renewal_limit = CASE WHEN p ? 'renewal_limit' THEN excluded.renewal_limit ELSE s.renewal_limit END;
+	PERFORM renewal_limits_start(s) FROM issuer_sign_in s WHERE s.issuer_id = it;
+	INSERT INTO github_app AS a (issuer_id, api_url, app_id, private_key, enterprise)
+	VALUES (it, p ->> 'api_url', (p -> 'app_id')::bigint, coalesce(p_key, ''), p ->> 'enterprise')
+	ON CONFLICT (issuer_id) DO UPDATE SET app_id = excluded.app_id, private_key = coalesce(p_key, a.private_key),
+		enterprise = CASE WHEN p ? 'enterprise' THEN excluded.enterprise ELSE a.enterprise END;
 
 	DELETE FROM github_organization c WHERE NOT EXISTS (SELECT FROM unnest(wanted) w
 		WHERE (w.organization_id, w.github_id) = (c.organization_id, c.github_id));
@@ -186,7 +190,8 @@ BEGIN
 	END LOOP;
 	PERFORM record(who, 'github.connect', NULL, NULL, jsonb_build_object('issuer', it, 'url', p -> 'url',
 		'app_id', p -> 'app_id', 'client_id', p -> 'client_id', 'organizations', p -> 'organizations',
-		'secret', p_secret IS NOT NULL, 'key', p_key IS NOT NULL));
+		'secret', p_secret IS NOT NULL, 'key', p_key IS NOT NULL, 'enterprise', p -> 'enterprise',
+		'renewal_limit', p -> 'renewal_limit'));
 	PERFORM github_ci_trust(who, p ->> 'ci_issuer', p ->> 'ci_audience') WHERE p -> 'ci' = 'true';
 	RETURN NULL;
 END $$;

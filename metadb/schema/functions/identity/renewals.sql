@@ -31,7 +31,7 @@ END $$;
 CREATE OR REPLACE FUNCTION renewal_limits_start(s issuer_sign_in) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	WITH started AS (UPDATE account_identity i SET limit_from = now()
-		WHERE i.issuer_id = s.issuer_id AND i.ended_at IS NULL AND sign_ins_limited(s)
+		WHERE i.issuer_id = s.issuer_id AND i.ended_at IS NULL
 		AND NOT EXISTS (SELECT FROM identity_renewal r WHERE r.identity_id = i.id) RETURNING i.id, i)
 	INSERT INTO identity_renewal (identity_id, issuer_id, refresh_token, subject, token_url, secret_in_form, due_at)
 	SELECT n.id, s.issuer_id, '', '', '', false, renewal_limit_at(n.i, s) FROM started n ON CONFLICT DO NOTHING;
@@ -52,7 +52,7 @@ BEGIN
 	INSERT INTO identity_renewal (identity_id, issuer_id, refresh_token, subject, token_url, secret_in_form, due_at)
 	SELECT i.id, i.issuer_id, p_refresh_token, p_subject, p_token_url, p_secret_in_form,
 		CASE p_refresh_token WHEN '' THEN renewal_limit_at(i, s) ELSE renewal_due(i, s, p_expires_in) END
-	FROM issuer_sign_in s WHERE s.issuer_id = i.issuer_id AND sign_ins_limited(s);
+	FROM issuer_sign_in s WHERE s.issuer_id = i.issuer_id;
 END $$;
 
 -- Discards the refresh tokens of an issuer, or (NULL) of all. The sign-ins still end at the renewal limit.

@@ -1,0 +1,2 @@
+-- An enterprise can have its own issuer for GitHub Actions.
+ALTER TABLE github_app ADD COLUMN enterprise text;
