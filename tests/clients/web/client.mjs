@@ -38,6 +38,9 @@ export const browser = await chromium.launch({
 // Refusals are looked at by their status; a preload is used late on a busy machine, and appearance.mjs sees that it is used.
 const HARMLESS = /Failed to load resource|preloaded using link preload but not used within/;
 
+// A redraw waits for open dialogs.
+const NOT_REDRAWING = ":not([aria-busy]), :has(~ dialog[open])";
+
 // A document of the registry's origin that has no scripts.
 const BLANK = "/api/v3/session";
 
@@ -146,8 +149,7 @@ export async function signIn(page, login) {
 export async function settled(page) {
 	await page.waitForLoadState("networkidle");
 	// Unlike waitForFunction(), a locator does not make Playwright inject its script into the page a second time.
-	// A redraw waits for open dialogs.
-	await page.locator("main:is(:not([aria-busy]), :has(~ dialog[open])):not(:has([aria-busy]))").waitFor({state: "attached"});
+	await page.locator(`main:is(${NOT_REDRAWING}):not(:has([aria-busy]))`).waitFor({state: "attached"});
 }
 
 /** Call this before an action. It waits until another page has loaded, or this one has been drawn again. */
@@ -182,8 +184,9 @@ export async function reloadUntil(page, address, pattern) {
 	assert.fail(await words(page));
 }
 
-/** The words that one sees. */
-export function words(page, selector = "main") {
+/** The words that one sees, after a redraw that has begun. */
+export async function words(page, selector = "main") {
+	await page.locator(`main:is(:empty, ${NOT_REDRAWING}), body:not(:has(main))`).waitFor({state: "attached"});
 	return page.locator(selector).first().innerText();
 }
 
