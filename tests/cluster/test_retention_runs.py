@@ -76,7 +76,7 @@ def test_requested_run_is_undone_in_all_packages(cluster):
     plan = owner.undo(run, dry_run=True)
     assert [(one["package"], *one["tags"]) for one in plan["images"]] == [
         ("api", "v1"), ("api", "v2"), ("app", "v1"), ("app", "v2")]
-    assert from_now(plan["exempt_until"]).days == 6 and owner.tags("api") == ["latest"]
+    assert round(from_now(plan["exempt_until"]) / datetime.timedelta(days=1)) == 7 and owner.tags("api") == ["latest"]
     cursor = f"{owner.get(owner.package('app'))['id']}.{plan['images'][2]['id']}"
     assert owner.undo(run, cursor=cursor)["images"] == plan["images"][3:]
     owner.do("POST", f"{owner.package('api')}/versions/{plan['images'][0]['id']}/restore")

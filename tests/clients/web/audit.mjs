@@ -23,6 +23,8 @@ await tests({
 				`System deleted v0 from ${org}/app under the retention rule old`,
 			])
 				assert.ok(log.includes(sentence), `${sentence} in ${log}`);
+			await page.locator("tbody details").evaluateAll(all => all.forEach(one => (one.open = true)));
+			await page.waitForSelector("tbody details > :only-child", {state: "detached"});
 			assert.match(await page.textContent("tbody"), new RegExp(`365 days[^]*http://${receiver} → https://${receiver}`));
 			assert.deepEqual(await search(page, `actor:${org}+r6 pushed`), [`${org}+r6 pushed v1 to ${org}/app`]);
 			await go(page, `/orgs/${org}/security?view=pulls&image=${org}`);

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import {readFile} from "node:fs/promises";
 import {createRequire} from "node:module";
 import {clippedCells} from "./clipped.mjs";
-import {watchChanges} from "./freshness.mjs";
+import {markRequestsOfTests, watchChanges} from "./freshness.mjs";
 
 // An import statement would parse Playwright's bundles twice.
 const {chromium} = createRequire(import.meta.url)("playwright-core");
@@ -64,6 +64,7 @@ async function newWindow(options) {
 		const {setTimeout} = window;
 		window.setTimeout = (work, wait, ...more) => (wait > 5000 ? 0 : setTimeout(work, wait, ...more));
 	});
+	await context.addInitScript(markRequestsOfTests);
 	return context.newPage();
 }
 

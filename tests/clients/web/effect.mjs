@@ -107,8 +107,8 @@ const main = {
 			await cancel(page);
 			await page.click(`[aria-label='Remove ${member}']`);
 			await submitDialog(page);
-			assert.equal(new URL(page.url()).pathname, `/${org}`);
-		}, {login: member, refused});
+			includes(await words(page), "Page not found");
+		}, {login: member, refused: answer => answer.status() === 404 || refused(answer)});
 	},
 
 	async "lowering one's own role asks, and then the page shows what remains"() {

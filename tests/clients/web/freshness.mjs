@@ -19,6 +19,15 @@ function snapshot(page, omitted = []) {
 	}, [TRANSIENT, ...omitted].join());
 }
 
+/** An init script that marks the changes that a test sends from within a page, which the page cannot know of. */
+export function markRequestsOfTests() {
+	const {fetch} = window;
+	window.fetch = (url, options) => {
+		const isOfTest = options?.method && String(url).startsWith("/") && !new Error().stack.includes("/assets/");
+		return fetch(url, isOfTest ? {...options, headers: {...options.headers, "X-Sent-By-Test": "1"}} : options);
+	};
+}
+
 /** Follows the requests of a page. `settled` waits until the page is drawn. */
 export function watchChanges(page, settled) {
 	let changed = false,
@@ -28,8 +37,7 @@ export function watchChanges(page, settled) {
 			url = answer.url();
 		if (!url.includes("/api/v3/") || READS.test(url)) return;
 		if (request.method() === "GET") read.set(url, answer.headers().etag);
-		// Requests that a test sends from the page have no JSON content type.
-		else if (answer.ok() && !request.headers()["content-type"]?.startsWith("text/") && !/"dry_run":true/.test(request.postData()))
+		else if (answer.ok() && !request.headers()["x-sent-by-test"] && !/"dry_run":true/.test(request.postData()))
 			[changed, read] = [true, new Map()];
 	};
 	page.on("response", listener);
@@ -53,7 +61,10 @@ export function watchChanges(page, settled) {
 		async check(back) {
 			if (!changed || page.isClosed() || !(await isPage())) return;
 			changed = false;
-			await page.evaluate(() => document.querySelectorAll("dialog").forEach(dialog => dialog.close()));
+			await page.evaluate(() => {
+				for (const dialog of document.querySelectorAll("dialog")) dialog.close();
+				for (const selected of document.querySelectorAll("tbody input:checked")) selected.click();
+			});
 			await compareWithFreshLoad("after a change");
 			const previous = back && await page.evaluate(() => window.navigation.entries()[window.navigation.currentEntry.index - 1]?.url);
 			if (!previous || previous.includes("/api/v3/")) return;

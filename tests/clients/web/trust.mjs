@@ -215,8 +215,9 @@ const asOwner = {
 			assert.equal(await rowsAfter(page.selectOption("[aria-label=Severity]", "high")), 2);
 			assert.equal(await rowsAfter(page.check("text=Only with a fix")), 1);
 			await press(page, "Components");
-			await page.fill("#trust [type=search]", "lib1");
-			assert.equal(await rowsAfter(page.keyboard.press("Enter")), 10);
+			assert.equal(await rowsAfter(page.fill("#trust [type=search]", "lib1")), 10);
+			assert.equal(await rowsAfter(page.reload()), 10, "the URL does not keep the view and its filter");
+			assert.equal(await rowsAfter(page.press("#trust [type=search]", "Escape")), 20);
 			const [download] = await Promise.all([page.waitForEvent("download"), page.click("text=Download SBOM")]);
 			assert.ok(JSON.parse(await readFile(await download.path(), "utf8")).components.some(one => one.name === "log4j-core"));
 			await press(page, "Scan again");
