@@ -15,8 +15,8 @@ int await_signers(struct metadb *db, struct arena *a, int64_t account_id, int64_
 {
 	return await_db_row(
 		db, a,
-		DB_READ("SELECT coalesce(jsonb_agg(signer_json(p.s) ORDER BY (p.s).name), '[]')::text, "
-			"(SELECT count(*) FROM signer WHERE account_id = $1) "
+		DB_READ("SELECT coalesce(jsonb_agg(signer_json(p.s) ORDER BY (p.s).name), "
+			"'[]')::text, (SELECT count(*) FROM signer WHERE account_id = $1) "
 			"FROM (SELECT s FROM signer s WHERE s.account_id = $1 "
 			"ORDER BY s.name LIMIT $2 OFFSET $3) p",
 			account_id, max, skip),

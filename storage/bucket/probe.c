@@ -96,14 +96,15 @@ static bool diagnose_setup(struct probe *p, const char *request, int rc)
 	const struct s3_credentials *c = &p->bucket->credentials;
 	const struct bucket_error *e = &p->error;
 
-	if (e->status == 0 && strcmp(e->reason, c->error.reason) == 0) {
-		add_finding(
-			p, "no_credentials", request,
-			c->source_busy
-				? "The source of the credentials reports a temporary failure. Try again later, or raise bucket.timeout."
-				: "Check bucket.credentials. If it is `file`, check "
-				  "bucket.credentials_file. Otherwise, check bucket.credentials_url, "
-				  "bucket.token_file and bucket.role.");
+	if (e->status == 0 && c->source_busy && strcmp(e->reason, c->error.reason) == 0) {
+		add_finding(p, "no_credentials", request,
+			    "The source of the credentials reports a temporary failure. Try "
+			    "again later, or raise bucket.timeout.");
+	} else if (e->status == 0 && strcmp(e->reason, c->error.reason) == 0) {
+		add_finding(p, "no_credentials", request,
+			    "Check bucket.credentials. If it is `file`, check "
+			    "bucket.credentials_file. Otherwise, check bucket.credentials_url, "
+			    "bucket.token_file and bucket.role.");
 	} else if (e->status == 0 && rc == ERR_UNAVAILABLE) {
 		p->out->unreachable = p->out->checks == 0 && p->out->count == 0;
 		add_finding(p, "unreachable", request,

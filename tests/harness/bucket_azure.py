@@ -101,9 +101,9 @@ class Azurite(RealStore):
 class StrictAccount(Mock):
     """Forwards requests to an Azurite with TLS, but first rejects the signed URLs that Azure would reject.
 
-    - Under a SAS expiration policy, a SAS needs a start time (azure-docs, sas-expiration-policy.md). The text of the
+    - Under a SAS expiration policy, a SAS needs a start time (azure-docs, sas-expiration-policy). The text of the
       error is from issue 8845 of microsoft/AzureStorageExplorer.
-    - revoke() invalidates all user delegation keys so far (azure-docs, storage-blob-user-delegation-sas-create-cli.md).
+    - revoke() invalidates all user delegation keys so far (azure-docs, storage-blob-user-delegation-sas-create-cli).
     """
 
     def __init__(self, store):
