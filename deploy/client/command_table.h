@@ -491,6 +491,9 @@ COMMAND("remote packages OWNER ID [--state STATE] [-L|--limit COUNT]",
 	remote_packages,
 	"--state waiting, running, done or failing\n"
 	"$ remote packages acme 2 --state failing")
+COMMAND("remote waiting OWNER ID [-L|--limit COUNT]",
+	"lists the images that a cache does not serve yet under their tags", remote_waiting,
+	"$ remote waiting hub 2")
 COMMAND("remote delete OWNER ID [--purge] [--force] [--dry-run]",
 	"deletes a remote; --purge also permanently deletes the packages of a cache",
 	remote_remove,

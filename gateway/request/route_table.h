@@ -212,6 +212,7 @@
 	ROUTE(POST,   P "/remotes/{remote_id}/runs",      WRITE,           api_remote_run) \
 	ROUTE(POST,   P "/remotes/{remote_id}/export",    WRITE,           api_remote_export, UNGUARDED) \
 	ROUTE(GET,    P "/remotes/{remote_id}/export",    READ,            api_remote_export_get) \
+	ROUTE(GET,    P "/remotes/{remote_id}/waiting",   READ,            api_remote_waiting, AUDITORS) \
 	ROUTE(GET,    P "/remotes/{remote_id}/packages",  READ,            api_remote_packages, AUDITORS)
 
 #define ROUTES_TRUST(P, READ, WRITE, SEARCH, REVIEW) \

@@ -123,6 +123,30 @@ int await_package_summaries(struct metadb *db, struct arena *a,
 		rows);
 }
 
+int await_statuses_add(struct metadb *db, struct arena *a, const struct package_reader *who,
+		       const struct package_query *q, json_t *rows, const char *id_key)
+{
+	size_t count = json_array_size(rows);
+	int64_t *ids = arena_alloc(a, (count + 1) * sizeof(*ids));
+	json_t *found;
+	int rc;
+
+	if (count == 0)
+		return 0;
+	for (size_t i = 0; i < count; i++)
+		ids[i] = json_integer_value(json_object_get(json_array_get(rows, i), id_key));
+	rc = await_db_objects(
+		db, a,
+		DB_READ("SELECT * FROM reader_statuses(ROW($1, $2, $3, $4, 7, NULL, "
+			"NULL, NULL, NULL)::package_query, $5, $6)",
+			who->person, db_id(who->token), who->whole, db_id(q->namespace_id),
+			q->public_reports, db_int8s(ids, count)),
+		&found);
+	for (size_t i = 0; rc == 0 && i < count; i++)
+		json_object_update(json_array_get(rows, i), json_array_get(found, i));
+	return rc;
+}
+
 int await_search_former_name(struct metadb *db, struct arena *a,
 			     const struct package_reader *who, const char *name, json_t **rows)
 {
@@ -182,7 +206,8 @@ int await_dashboard(struct metadb *db, struct arena *a, const struct package_rea
 				"THEN s.owned END, 10) AS webhooks, "
 				"dashboard_links(CASE WHEN $5 THEN s.owned END, 10) "
 				"AS links, dashboard_patterns(CASE WHEN $5 THEN s.owned END, "
-				"10) AS patterns FROM " SCOPE_SQL
+				"10) AS patterns, dashboard_waiting(CASE WHEN $5 THEN s.owned "
+				"END, 10) AS waiting FROM " SCOPE_SQL
 				" s, dashboard_result(s, $5, $6::jsonb) r",
 				who->person, db_id(who->token), db_id(namespace_id), ROLE_READ,
 				manages, state),

@@ -66,6 +66,11 @@ int await_package_summaries(struct metadb *db, struct arena *a,
 			    const struct package_reader *who, const struct package_query *q,
 			    const json_t *packages, json_t **rows) MUST_CHECK;
 
+/* Adds `status` to each of `rows`, whose member `id_key` is the ID of a version, or null. */
+int await_statuses_add(struct metadb *db, struct arena *a, const struct package_reader *who,
+		       const struct package_query *q, json_t *rows,
+		       const char *id_key) MUST_CHECK;
+
 /* Returns the row of search_former_name(), if there is one. */
 int await_search_former_name(struct metadb *db, struct arena *a,
 			     const struct package_reader *who, const char *name,

@@ -94,6 +94,15 @@ int await_remote_jobs_page(struct metadb *db, struct arena *a, int64_t remote_id
 			       row);
 }
 
+int await_cache_waiting_page(struct metadb *db, struct arena *a, int64_t remote_id,
+			     int64_t offset, int64_t limit, json_t **row)
+{
+	return await_db_object(db, a,
+			       DB_READ("SELECT * FROM cache_waiting_page($1, $2, $3)",
+				       remote_id, offset, limit),
+			       row);
+}
+
 int await_remote_job_claim(struct metadb *db, struct arena *a, const int64_t *busy,
 			   size_t count, struct remote_job *out)
 {

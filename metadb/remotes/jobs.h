@@ -26,6 +26,10 @@ int await_remote_jobs_page(struct metadb *db, struct arena *a, int64_t remote_id
 			   const char *state, int64_t offset, int64_t limit,
 			   json_t **row) MUST_CHECK;
 
+/* The same for the images that wait in a cache. */
+int await_cache_waiting_page(struct metadb *db, struct arena *a, int64_t remote_id,
+			     int64_t offset, int64_t limit, json_t **row) MUST_CHECK;
+
 /* Queues a batch of an import. ERR_NOT_FOUND: the remote is not a pull rule. ERR_DENIED: the
  * request's publisher is not an owner. */
 int await_rule_import(struct metadb *db, int64_t remote_id, const char *name,

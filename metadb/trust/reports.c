@@ -94,6 +94,21 @@ int await_trust_summaries(struct metadb *db, struct arena *a, int64_t package_id
 		out);
 }
 
+int await_version_statuses(struct metadb *db, struct arena *a, int64_t package_id,
+			   const json_t *digests, bool reports, bool has_role, json_t **out)
+{
+	int rc = await_db_object(
+		db, a,
+		DB_READ("SELECT version_statuses($1, ARRAY(SELECT d FROM "
+			"jsonb_array_elements_text($2::jsonb) d), $3, $4) AS statuses",
+			package_id, digests, reports, has_role),
+		out);
+
+	if (rc == 0)
+		*out = json_object_get(*out, "statuses");
+	return rc;
+}
+
 static void read_text(void *out, struct pg_rows *r, int row)
 {
 	*(const char **)out = pg_text(r, row, 0);

@@ -45,6 +45,11 @@ int await_version_comparison(struct metadb *db, struct arena *a, struct report_v
 			     struct report_version base, const char *hidden, int64_t stale_ms,
 			     const char **out) MUST_CHECK;
 
+/* An object with the status of each of `digests`, which the arena owns. */
+int await_version_statuses(struct metadb *db, struct arena *a, int64_t package_id,
+			   const json_t *digests, bool reports, bool has_role,
+			   json_t **out) MUST_CHECK;
+
 /* A JSON object with the summary of each live version, keyed by its ID. */
 int await_trust_summaries(struct metadb *db, struct arena *a, int64_t package_id,
 			  const int64_t *ids, size_t count, int64_t stale_ms,

@@ -63,7 +63,7 @@ def test_lists_are_sorted_filtered_and_summarized(org):
         assert sorted_names(org.owner, org, "size", nothing) == []
     [summary] = (one["summary"] for one in org.owner.get(f"packages?owner={org.login}&q=new&include=summary"))
     assert summary == {"size": org.owner.get(f"{org.package('new')}/storage")["size"], "recent_pulls": 40,
-                       "tags": ["v1"], "vulnerabilities": None, "truncated": False, "trust": None,
+                       "tags": ["v1"], "vulnerabilities": None, "truncated": False, "trust": None, "status": [],
                        "version_id": org.owner.get(f"{org.package('new')}/tags/v1")["version_id"]}
     invalid(org.owner.ask("GET", "packages?sort=largest"), "sort", "invalid")
     foreign = base64.urlsafe_b64encode(b"1:7:word").decode().rstrip("=")

@@ -71,6 +71,7 @@ def test_create_update_list_and_delete(org):
                    "default_path": "library", "username": "bot", "has_password": True, "password": "absent",
                    "packages": ["*"], "max_age": 300, "keep_days": 30, "max_size": None, "tags": "absent"})
     assert cache["status"] == {"state": "ok", "message": None, "succeeded_at": None, "rests_until": None,
+                               "waiting_images": 0,
                                "rate_limit_remaining": None, "quota_full": False, "waiting": 0, "failing": 0,
                                "conflicts": 0}
     assert org.owner.get(path) == cache and org.owner.get(org.remotes) == [cache]

@@ -85,6 +85,7 @@ REMOTES = {
     "/remotes/{remote_id}/runs": {"POST": 404},
     "/remotes/{remote_id}/export": {"GET": 404, "POST": 404},
     "/remotes/{remote_id}/packages": {"GET": 404},
+    "/remotes/{remote_id}/waiting": {"GET": 404},
 }
 TRUST = {
     "/policy": {"GET": 200, "PUT": 422, "DELETE": 204},

@@ -137,6 +137,7 @@ static void show_remote(const json_t *remote)
 			COLUMN("Paused until", "status.rests_until"),
 			COLUMN("Requests left", "status.rate_limit_remaining"),
 			COLUMN("Waiting", "status.waiting"),
+			COLUMN("Waiting images", "status.waiting_images"),
 			COLUMN("Failing", "status.failing"),
 			COLUMN("Conflicts", "status.conflicts")));
 }
@@ -333,6 +334,14 @@ void remote_packages(void)
 {
 	show_packages(get_all(
 		with_query(format("%s/packages", remote_path()), "state", option("--state"))));
+}
+
+void remote_waiting(void)
+{
+	show_list(get_all(format("%s/waiting", remote_path())),
+		  COLUMNS(COLUMN("PACKAGE", "package"), COLUMN("TAG", "tag"),
+			  COLUMN("DIGEST", "digest"), COLUMN("UNTIL", "until"),
+			  COLUMN("BLOCKED", "blocked")));
 }
 
 static bool is_among(const json_t *names, const char *name)

@@ -5,6 +5,7 @@
  */
 #include <string.h>
 
+#include "gateway/api/packages/version.h"
 #include "gateway/api/page.h"
 #include "gateway/auth/auth.h"
 #include "gateway/request/handlers.h"
@@ -66,11 +67,18 @@ int api_tag_history(struct request *rq)
 	q.past = after.cursor.id;
 	q.count = (size_t)after.size;
 	rc = await_audit_list(rq->worker->metadb, rq->arena, &q, &found);
+	if (rc == 0)
+		rc = await_api_reports_visible(rq);
 	if (rc < 0)
 		return reply_failure(rq, rc, "reading the history of a tag");
 	list = json_array();
 	for (size_t i = 0; i < json_array_size(found.rows); i++)
 		add_entry(rq, list, json_array_get(found.rows, i));
+	status = await_api_status_add(rq, list, rc > 0);
+	if (status != 0) {
+		json_decref(list);
+		return status;
+	}
 	return api_after_reply(rq, list,
 			       found.go_on != 0 ? &(struct cursor){found.go_on, ""} : NULL);
 }

@@ -8,6 +8,7 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "metadb/packages/package_list.h"
+#include "proto/settings/settings.h"
 
 static struct api_slots dashboards = {
 	.what = "dashboards", .total = 4, .per_caller = 2, .wait_ms = 10000};
@@ -34,6 +35,13 @@ int api_dashboard_get(struct request *rq)
 		return status;
 	rc = await_dashboard(rq->worker->metadb, rq->arena, &scope.reader, scope.namespace_id,
 			     may_read_settings(rq), &found);
+	if (rc == 0)
+		rc = await_statuses_add(
+			rq->worker->metadb, rq->arena, &scope.reader,
+			&(struct package_query){
+				.namespace_id = scope.namespace_id,
+				.public_reports = rq->worker->set->gateway_public_reports},
+			json_object_get(found, "recent_pushes"), "version_id");
 	if (rc < 0)
 		return reply_failure(rq, rc, "reading the dashboard");
 	api_matches_add_urls(rq, json_object_get(found, "recent_pushes"));

@@ -157,6 +157,9 @@ static int await_page(struct request *rq, const struct package_query *q, bool wh
 	if (rc == 0 && q->summary)
 		rc = await_package_summaries(rq->worker->metadb, rq->arena, &who, q, found,
 					     &summaries);
+	if (rc == 0)
+		rc = await_statuses_add(rq->worker->metadb, rq->arena, &who, q, summaries,
+					"version_id");
 	if (rc < 0)
 		return reply_failure(rq, rc, "listing packages");
 	for (size_t i = 0; i < json_array_size(found); i++) {
@@ -359,6 +362,8 @@ static int await_images(struct request *rq, struct package_query q,
 		rc = await_image_search(rq->worker->metadb, rq->arena, &who, &q, text->version,
 					(int64_t)most + 1, &rows);
 	}
+	if (rc == 0)
+		rc = await_statuses_add(rq->worker->metadb, rq->arena, &who, &q, rows, "id");
 	if (rc < 0)
 		return reply_failure(rq, rc, "searching images");
 	json_object_set_new(result, "more_images", json_boolean(json_array_size(rows) > most));

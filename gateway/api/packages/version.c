@@ -14,6 +14,7 @@
 #include "gateway/request/reply.h"
 #include "gateway/request/worker.h"
 #include "metadb/trust/reports.h"
+#include "proto/json/json_arena.h"
 #include "proto/model/access.h"
 #include "proto/settings/settings.h"
 
@@ -74,17 +75,48 @@ int await_api_reports_require(struct request *rq)
 	return 0;
 }
 
+/* The digest of a tag, a change of a tag, or a version. */
+static json_t *digest_of(const json_t *element)
+{
+	return json_object_get(element, "digest") ?: json_object_get(element, "name");
+}
+
+int await_api_status_add(struct request *rq, json_t *list, bool reports)
+{
+	json_t *digests = arena_own_json(rq->arena, json_array()), *element, *statuses;
+	size_t i;
+	int rc;
+
+	json_array_foreach(list, i, element)
+		if (json_is_string(digest_of(element)))
+			json_array_append(digests, digest_of(element));
+	if (json_array_size(digests) == 0)
+		return 0;
+	rc = await_version_statuses(rq->worker->metadb, rq->arena, rq->package_id, digests,
+				    reports, auth_has_package_role(rq), &statuses);
+	if (rc < 0)
+		return reply_failure(rq, rc, "reading the status of versions");
+	json_array_foreach(list, i, element)
+		json_object_set(
+			element, "status",
+			json_object_get(statuses, json_string_value(digest_of(element))));
+	return 0;
+}
+
 int await_api_trust_add(struct request *rq, json_t *list, const char *id_key)
 {
 	size_t i, count = json_array_size(list);
 	int64_t *ids = arena_alloc(rq->arena, (count + 1) * sizeof(*ids));
 	json_t *element, *summaries;
 	const char *text;
-	int rc;
+	int rc, status;
 
 	rc = count > 0 ? await_api_reports_visible(rq) : 0;
-	if (rc <= 0)
-		return rc < 0 ? reply_failure(rq, rc, "looking up the caller's membership") : 0;
+	if (rc < 0)
+		return reply_failure(rq, rc, "looking up the caller's membership");
+	status = await_api_status_add(rq, list, rc > 0);
+	if (status != 0 || rc == 0)
+		return status;
 	json_array_foreach(list, i, element)
 		ids[i] = json_integer_value(json_object_get(element, id_key));
 	rc = await_trust_summaries(rq->worker->metadb, rq->arena, rq->package_id, ids, count,

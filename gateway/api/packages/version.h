@@ -15,9 +15,12 @@ json_t *api_version_json(struct request *rq, const json_t *row, const json_t *pa
 /* The first versions that are attached to v. Returns 0, or the status of an error. */
 int await_api_attached(struct request *rq, const struct version *v, const json_t *package,
 		       json_t **out) MUST_CHECK;
+/* Adds `status` to each object of the array. `reports`: await_api_reports_visible(). */
+int await_api_status_add(struct request *rq, json_t *list, bool reports) MUST_CHECK;
+
 /*
- * Adds `trust` to each object of the array, with one statement. `id_key` names the member that
- * has the version's ID. Returns 0, or the status of an error response.
+ * Adds `status` and `trust` to each object of the array. `id_key` names the member that has the
+ * version's ID. Returns 0, or the status of an error response.
  */
 int await_api_trust_add(struct request *rq, json_t *list, const char *id_key) MUST_CHECK;
 /* The same if a list of versions or tags has include=trust. An error releases the array. */

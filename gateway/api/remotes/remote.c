@@ -428,3 +428,20 @@ int api_remote_packages(struct request *rq)
 	return rc < 0 ? reply_failure(rq, rc, "listing the packages of a remote")
 		      : reply_page(rq, &page, found);
 }
+
+int api_remote_waiting(struct request *rq)
+{
+	json_t *found;
+	struct api_page page;
+	struct remote remote;
+	int rc, status = await_find_remote(rq, &remote);
+
+	if (status == 0)
+		status = api_page_read(rq, &page);
+	if (status != 0)
+		return status;
+	rc = await_cache_waiting_page(rq->worker->metadb, rq->arena, remote.id, page.offset,
+				      page.size, &found);
+	return rc < 0 ? reply_failure(rq, rc, "listing the waiting images of a cache")
+		      : reply_page(rq, &page, found);
+}

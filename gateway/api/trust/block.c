@@ -196,6 +196,8 @@ static int await_add(struct request *rq, int64_t owner_id, const json_t *body)
 
 	if (status != 0)
 		return status;
+	if (reason[strspn(reason, " \t\r\n")] == '\0')
+		return api_json_invalid(rq, RESOURCE, "reason", "missing_field");
 	rc = await_block_list_resolve(rq->worker->metadb, rq->arena, owner_id, body, viewer(rq),
 				      &result);
 	if (rc == 0 && await_check_tags(rq, owner_id, body, result))

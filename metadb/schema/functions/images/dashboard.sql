@@ -97,6 +97,17 @@ BEGIN
 		ORDER BY r.id LIMIT p_limit));
 END $$;
 
+-- The caches of these accounts in which images are waiting.
+CREATE OR REPLACE FUNCTION dashboard_waiting(p_accounts bigint[], p_limit integer) RETURNS jsonb
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN to_jsonb(ARRAY(SELECT jsonb_build_object('id', r.id, 'images', images,
+			'owner', (SELECT a.login FROM account a WHERE a.id = r.account_id))
+		FROM remote r CROSS JOIN cache_waiting_count(r) images
+		WHERE r.account_id = ANY (p_accounts) AND r.mode = :REMOTE_CACHE AND images > 0
+		ORDER BY r.id LIMIT p_limit));
+END $$;
+
 -- The first of its user's organizations whose maximum lifetime ends a token, from p_from on.
 CREATE OR REPLACE FUNCTION token_member_limit(t token, p_from timestamptz)
 RETURNS TABLE (organization text, deadline timestamptz) LANGUAGE sql STABLE AS $$

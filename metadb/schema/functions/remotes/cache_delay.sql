@@ -84,6 +84,42 @@ BEGIN
 		FROM cache_tag_queue(p_package, p_tag) q WHERE q.digest <> '');
 END $$;
 
+-- The images in all queues of a cache that the next pull would not get, because they are delayed or blocked.
+CREATE OR REPLACE FUNCTION cache_waiting(p_remote remote)
+RETURNS TABLE (package_id bigint, name text, tag text, digest text, seen_at timestamptz, due_at timestamptz)
+LANGUAGE plpgsql STABLE SET plan_cache_mode = force_custom_plan AS $$
+DECLARE
+	any_block boolean := blocks_apply(p_remote.account_id);
+BEGIN
+	RETURN QUERY SELECT p.id, p.name COLLATE "default", w.tag COLLATE "default", w.digest COLLATE "default",
+		w.seen_at, d.due_at
+	FROM package p JOIN waiting_image w ON w.package_id = p.id
+	CROSS JOIN LATERAL (SELECT w.seen_at + make_interval(secs => cache_tag_delay(p_remote, p.name, w.tag))) d(due_at)
+	WHERE p_remote.mode = :REMOTE_CACHE AND p.namespace_id = p_remote.account_id AND p.deleted_at IS NULL
+	AND CASE WHEN w.digest = '' THEN false WHEN d.due_at > now() AND NOT w.released THEN true
+		WHEN any_block THEN cache_digest_blocked(p.id, w.digest) END;
+END $$;
+
+-- A page of cache_waiting() as a JSON array, and its total.
+CREATE OR REPLACE FUNCTION cache_waiting_page(p_remote_id bigint, p_offset bigint, p_limit bigint, OUT page text,
+	OUT total bigint)
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	WITH found AS (SELECT w.* FROM remote r, cache_waiting(r) w WHERE r.id = p_remote_id)
+	SELECT (SELECT count(*) FROM found), to_jsonb(ARRAY(SELECT jsonb_build_object('package', w.name, 'tag', w.tag,
+			'digest', w.digest, 'seen_at', rfc3339(w.seen_at), 'blocked', blocked,
+			'until', CASE WHEN NOT blocked THEN rfc3339(w.due_at) END)
+		FROM (SELECT * FROM found l ORDER BY l.name, l.tag, l.seen_at DESC OFFSET p_offset LIMIT p_limit) w
+		CROSS JOIN cache_digest_blocked(w.package_id, w.digest) blocked
+		ORDER BY w.name, w.tag, w.seen_at DESC))
+	INTO total, page;
+END $$;
+
+CREATE OR REPLACE FUNCTION cache_waiting_count(p_remote remote) RETURNS bigint LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RETURN CASE p_remote.mode WHEN :REMOTE_CACHE THEN (SELECT count(*) FROM cache_waiting(p_remote)) ELSE 0 END;
+END $$;
+
 -- Call it before cleanup removes these tags. It ignores those without a delay.
 CREATE OR REPLACE FUNCTION cache_tags_remember(p_package bigint, p_tags text[]) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN

@@ -118,6 +118,7 @@ BEGIN
 			'succeeded_at', rfc3339(r.succeeded_at),
 			'rests_until', CASE WHEN r.rests_until > now() THEN rfc3339(r.rests_until) END,
 			'rate_limit_remaining', r.rate_limit_remaining,
+			'waiting_images', cache_waiting_count(r),
 			'quota_full', r.mode = :REMOTE_CACHE AND cache_quota_full(r.account_id))
 			|| to_jsonb(remote_job_counts(r.id)))
 	|| CASE r.mode WHEN :REMOTE_CACHE THEN jsonb_build_object('has_packages', account_has_packages(r.account_id),

@@ -300,8 +300,9 @@ END $$;
 CREATE OR REPLACE FUNCTION block_message(p_block digest_block) RETURNS text LANGUAGE plpgsql STABLE AS $$
 BEGIN
 	RETURN 'blocked by ' || coalesce((SELECT a.login FROM account a WHERE a.id = p_block.account_id),
-		'the site administrators') || ': ' || message_part(p_block.reason, 300) || ' (block of '
-		|| digest_text(p_block.algorithm, p_block.digest) || ')';
+		'the site administrators') || ': '
+		|| message_part(translate(p_block.reason, U&'\2013\2014\2018\2019\201C\201D', '--''''""'), 300)
+		|| ' (block of ' || digest_text(p_block.algorithm, p_block.digest) || ')';
 END $$;
 
 -- The message for an image that no block names, and that inherits the block of an index.

@@ -212,7 +212,8 @@ BEGIN
 				ORDER BY t.name LIMIT 100),
 			'platforms', report_platforms(p_images),
 			'last_pulled_at', rfc3339((versions_used(p_tree)).pulled),
-			'running', CASE WHEN p_has_role THEN version_clusters(m.id) END)
+			'running', CASE WHEN p_has_role THEN version_clusters(m.id) END,
+			'status', version_status(m.id, true, p_has_role))
 		FROM manifest m
 		CROSS JOIN LATERAL (SELECT l.name, l.namespace_id FROM package l WHERE l.id = m.package_id LIMIT 1) p
 		CROSS JOIN LATERAL (SELECT l.login, l.kind FROM account l WHERE l.id = p.namespace_id LIMIT 1) a

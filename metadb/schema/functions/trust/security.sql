@@ -192,6 +192,7 @@ BEGIN
 					OR (SELECT deleted_role(p_reader.whose, p_reader.token, p) > :ROLE_NONE
 						FROM package p WHERE p.id = w.package_id))
 				|| jsonb_build_object('trust', trust_summary(w.package_id, w.manifest_id, p_stale),
+					'signed', (version_marks(w.package_id, w.manifest_id)).signed,
 					'policy', policy_report(w.manifest_id))
 			FROM (SELECT * FROM wanted l ORDER BY l.severities >> :SEVERITY_CRITICAL DESC,
 				l.severities >> :SEVERITY_HIGH > 0 DESC, l.running DESC,

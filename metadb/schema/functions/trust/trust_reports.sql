@@ -183,6 +183,11 @@ BEGIN
 		'pending', EXISTS (SELECT FROM scan_job j WHERE j.manifest_id = ANY (v.images) AND j.type = 'read'),
 		'components', cardinality(ids)) || coverage_report(p_manifest_id, v.images)
 	INTO scan FROM version_scan s WHERE s.manifest_id = ANY (v.images);
+	IF v.state = 'failed' THEN
+		scan := scan || jsonb_build_object('images', ARRAY(SELECT jsonb_build_object('version_id', s.id,
+			'platform', s.platform, 'state', s.state, 'distinct_vulnerabilities', counts_json(s.counts))
+			FROM mixed_scans(v.images) s));
+	END IF;
 	RETURN jsonb_build_object('scan', scan, 'vulnerabilities', counts_json(counts),
 		'distinct_vulnerabilities',
 		CASE v.state WHEN 'done' THEN counts_json(images_vulnerability_counts(v.images)) END,

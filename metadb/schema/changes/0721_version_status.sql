@@ -1,0 +1,1 @@
+-- Only functions change: lists report the status of each image, and caches what is waiting.
