@@ -76,7 +76,7 @@ int await_api_reports_require(struct request *rq)
 }
 
 /* The digest of a tag, a change of a tag, or a version. */
-static json_t *digest_of(const json_t *element)
+static json_t *digest_member(const json_t *element)
 {
 	return json_object_get(element, "digest") ?: json_object_get(element, "name");
 }
@@ -88,8 +88,8 @@ int await_api_status_add(struct request *rq, json_t *list, bool reports)
 	int rc;
 
 	json_array_foreach(list, i, element)
-		if (json_is_string(digest_of(element)))
-			json_array_append(digests, digest_of(element));
+		if (json_is_string(digest_member(element)))
+			json_array_append(digests, digest_member(element));
 	if (json_array_size(digests) == 0)
 		return 0;
 	rc = await_version_statuses(rq->worker->metadb, rq->arena, rq->package_id, digests,
@@ -99,7 +99,7 @@ int await_api_status_add(struct request *rq, json_t *list, bool reports)
 	json_array_foreach(list, i, element)
 		json_object_set(
 			element, "status",
-			json_object_get(statuses, json_string_value(digest_of(element))));
+			json_object_get(statuses, json_string_value(digest_member(element))));
 	return 0;
 }
 

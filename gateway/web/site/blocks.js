@@ -24,6 +24,9 @@ async function send(scope, rest, options) {
 	return (await call(`${scope}/policy/blocks${rest}`, options)).data;
 }
 
+const listAddress = (/** @type {Scope} */ scope) => scope === "admin" ? "/admin/blocks"
+	: `${scope === "user" ? "" : scope.replace("orgs", "/organizations")}/settings/policy?view=blocks`;
+
 const scopeText = (/** @type {Scope} */ scope) =>
 	scope === "admin" ? texts.siteScope : scope === "user" ? texts.userScope : texts.orgScope(scope.split("/")[1]);
 
@@ -179,14 +182,18 @@ export async function addBlocks(scopes, given = "", platform = undefined) {
 		fill(review, el("p", null, scopeText(scope)), previewContent(preview, offer),
 			boxes.length > 0 && el("fieldset", null, el("legend", null, texts.revert), boxes));
 	};
-	await showDialog(texts.add, form, texts.review, () => load([images.value]));
+	const ask = () => showDialog(texts.add, form, texts.review, () => load([images.value]));
 	const save = async () => {
 		if (preview.digests.length === 0) throw new Error(texts.chooseFirst);
 		const body = {images: preview.digests, reason: reason.value, revert: revertible().filter(tag => !kept.has(tag))};
 		return send(scope, "", {method: "POST", body});
 	};
-	/** @type {Api.BlockResult} */
-	const result = await showDialog(texts.add, [review, progress], texts.block, save, {danger: true});
+	/** Canceling the review returns to the form. @returns {Promise<Api.BlockResult>} */
+	const confirm = () => ask().then(() => new Promise(resolve => {
+		const options = {danger: true, cancelled: () => resolve(null)};
+		showDialog(texts.add, [review, progress], texts.block, save, options).then(resolve);
+	})).then(stored => stored ?? confirm());
+	const result = await confirm();
 	const skipped = () => [...preview.unresolved,
 		...preview.ambiguous.filter(one => !isChosen(one.candidates, preview.digests)).map(one => one.tag)];
 	const outcome = [
@@ -196,8 +203,15 @@ export async function addBlocks(scopes, given = "", platform = undefined) {
 			digest ? el("p", null, texts.reverted(tag), short(digest)) : notice("warning", texts.notReverted(tag))),
 		result.lagging.map(({kind, name}) => notice("warning", texts.lagging(texts.kinds[kind], name ?? texts.unnamed))),
 		el("p", null, texts.limits),
+		el("p", null, el("a", {href: listAddress(scope)}, texts.showAll)),
 	];
 	await showInfo(texts.blocked, outcome);
+}
+
+/** @param {Scope} scope @param {string} digest */
+export async function liftBlock(scope, digest) {
+	const change = {method: "DELETE", path: `${scope}/policy/blocks/${digest}`};
+	await changeDialog(texts.liftTitle, null, texts.lift, change, {call: await callerFor(scope)});
 }
 
 /** Loads a page of blocks, and returns a function that draws it. @param {Scope} scope */
@@ -212,16 +226,12 @@ export async function blockList(scope) {
 		el("button", {type: "button", class: style, click: () => work().catch(error => showToast(error.message))}, label);
 	const show = async (/** @type {string} */ digest) =>
 		showInfo(texts.affected, previewContent(await loadPreview(scope, [digest], showToast)));
-	const lift = async (/** @type {string} */ digest) => {
-		const change = {method: "DELETE", path: `${scope}/policy/blocks/${digest}`};
-		await changeDialog(texts.liftTitle, null, texts.lift, change, {call: await callerFor(scope)});
-	};
 	return (/** @type {boolean} */ mayChange) => {
 		const rows = blocks.map(({digest, reason, created_at, created_by}) => el("tr", null,
 			el("td", {class: "wide wraps"}, el("bdi", null, reason), el("span", {class: "detail"}, el("code", null, digest))),
 			el("td", {class: "time"}, ago(created_at), el("span", {class: "detail"}, created_by)),
 			el("td", {class: "act"}, mayChange &&
-				[button(texts.affected, () => show(digest)), " ", button(texts.lift, () => lift(digest), "danger")])));
+				[button(texts.affected, () => show(digest)), " ", button(texts.lift, () => liftBlock(scope, digest), "danger")])));
 		return [
 			el("div", {class: "tools"}, el("p", {class: "quiet"}, texts.why),
 				mayChange && button(texts.add, () => addBlocks([scope]), "main")),

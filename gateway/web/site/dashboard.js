@@ -2,6 +2,7 @@
 import {accountAddress, ago, api, avatar, card, count, el, icon, kindIcon, quotaBar, size, t, table} from "./core.js";
 import {chartTile, tile} from "./chart";
 import {tagChips} from "./listing";
+import {statusMarks} from "./marks";
 import {severityBar} from "./trust_marks";
 import {texts} from "../text/dashboard";
 
@@ -67,7 +68,7 @@ function securityProblems(security, base) {
 }
 
 /** @param {Api.Dashboard} activity @param {string} login the viewer @returns {Problem[]} */
-function accountProblems({quotas, remotes, tokens, webhooks = [], links = [], patterns = []}, login) {
+function accountProblems({quotas, remotes, tokens, webhooks = [], links = [], patterns = [], waiting = []}, login) {
 	/** @param {string} owner @param {string | null} name a package */
 	const settings = (owner, name = null) => {
 		if (name === null) return owner === login ? "/settings" : `/organizations/${owner}/settings`;
@@ -92,6 +93,14 @@ function accountProblems({quotas, remotes, tokens, webhooks = [], links = [], pa
 		title: texts.remote(texts.modes[mode], owner),
 		href: `${settings(owner)}/remotes?remote=${id}`,
 		detail: [el("bdi", null, url), " · ", texts.remoteProblems[problem]],
+	});
+	/** @param {Api.DashboardWaiting} cache @returns {Problem} */
+	const ofWaiting = ({id, owner, images}) => ({
+		tone: "warning",
+		symbol: "clock",
+		title: texts.waiting(images, owner),
+		href: `${settings(owner)}/remotes?remote=${id}`,
+		detail: texts.waitingWhy,
 	});
 	/** @param {Api.DashboardToken} token @returns {Problem} */
 	const ofToken = ({owner, robot, organization, note, expires_at, expired, sign_in_due}) => ({
@@ -128,7 +137,7 @@ function accountProblems({quotas, remotes, tokens, webhooks = [], links = [], pa
 	});
 	return [
 		patterns.map(ofPattern), links.map(ofLink), quotas.map(ofQuota), remotes.map(ofRemote), tokens.map(ofToken),
-		webhooks.map(ofWebhook),
+		webhooks.map(ofWebhook), waiting.map(ofWaiting),
 	].flat();
 }
 
@@ -189,7 +198,7 @@ function recentPushes(pushes, named, list) {
 			"tr",
 			{"data-row": true},
 			el("td", {class: "wide"}, el("div", {class: "entry"}, kindIcon(push.kind), link)),
-			el("td", {class: "newest"}, tagChips(push.tags, version)),
+			el("td", {class: "newest"}, tagChips(push.tags, version), statusMarks(push, version)),
 			el("td", {class: "minor"}, push.pusher),
 			el("td", {class: "time"}, ago(push.pushed_at, "short")),
 		);
@@ -219,7 +228,8 @@ export function dashboard({org, owned, registry, activity, security}, login, quo
 		findings = org === null ? "/security?affiliated=true&" : `${base}/security?`;
 	const problems = [...registry, ...securityProblems(security, findings), ...accountProblems(activity, login)]
 		.filter(one => one !== false);
-	const partial = [activity.quotas, activity.remotes, activity.tokens, activity.webhooks, activity.links, activity.patterns]
+	const partial = [activity.quotas, activity.remotes, activity.tokens, activity.webhooks, activity.links, activity.patterns,
+		activity.waiting]
 		.some(rows => (rows?.length ?? 0) >= 10);
 	const attention = attentionCard(problems, coverageCaveat(security, findings), partial);
 	if (activity.package_count === 0) return [problems.length > 0 && attention];

@@ -1,6 +1,8 @@
 // The history of a tag, with links that compare its versions and a button that rolls the tag back, and the
 // images that wait for a cached tag.
 import {ago, api, ApiError, confirmDialog, el, list, loadInto, notice, nullIfNotFound, t} from "./core.js";
+import {packageHere} from "./listing";
+import {statusMarks, statusNotices} from "./marks";
 import {firstPageNote} from "./paging";
 import {texts} from "../text/history";
 
@@ -12,12 +14,17 @@ const short = digest => digest.replace(/^sha\d+:/, "").slice(0, 12);
 /** @param {string} base @param {string} head */
 const compareAddress = (base, head) => `${location.pathname}?${new URLSearchParams({base, head})}`;
 
-/** @param {string} path of the package @param {string} tag @param {string | undefined} current @param {string} digest */
-async function rollBack(path, tag, current, digest) {
+/** The page of a version, or of its deletion. @param {string} digest */
+const versionAddress = digest => `${packageHere(true).home}?version=${digest}`;
+
+/** @param {string} path of the package @param {string} tag @param {string | undefined} current @param {Api.TagChange} target */
+async function rollBack(path, tag, current, target) {
+	const {digest} = target;
 	const {moveTag} = await import("./tag_force.js");
 	const send = (more = {}) =>
 		api(`${path}/tags/${encodeURIComponent(tag)}`, {method: "PUT", body: {digest, base_digest: current ?? "", ...more}});
 	const content = [
+		statusNotices(target, ["held"], versionAddress(digest)),
 		el("p", null, texts.rollBackWhy(tag, short(digest))),
 		current !== undefined && el("p", null, el("a", {href: compareAddress(current, digest)}, texts.compareFirst(short(current)))),
 	];
@@ -43,7 +50,7 @@ export function tagHistory(path, tag, current, mayMove, mayCompare) {
 		return el(
 			"tr",
 			null,
-			el("td", {class: "wide"}, t.changes[change], " ", link),
+			el("td", {class: "wide"}, t.changes[change], " ", link, statusMarks(all[at], versionAddress(digest))),
 			el("td", {class: "time"}, changed_by?.login),
 			el("td", {class: "time"}, ago(changed_at, "short")),
 			el("td", {class: "time"}, previous && el("a", {href: compareAddress(previous.digest, digest)}, texts.compare)),
@@ -53,7 +60,7 @@ export function tagHistory(path, tag, current, mayMove, mayCompare) {
 				mayMove &&
 					change === "set" &&
 					digest !== current &&
-					el("button", {type: "button", click: () => rollBack(path, tag, current, digest)}, texts.rollBack),
+					el("button", {type: "button", click: () => rollBack(path, tag, current, all[at])}, texts.rollBack),
 			),
 		);
 	};

@@ -1,9 +1,10 @@
 // Lists of images across packages: the results of an inventory search, and the violations of a pull policy.
 import {ago, api, badge, chip, el, fill, icon, loadInto, notice, t, table} from "./core.js";
 import {columnsOf, exportButton} from "./csv";
+import {statusMarks} from "./marks";
 import {violationText} from "./reason";
 import {withPlainHyphens} from "./search_results";
-import {policyBadge, severityBadge} from "./trust_marks";
+import {severityBadge} from "./trust_marks";
 import {texts} from "../text/matches";
 
 const ROWS = 100;
@@ -32,7 +33,7 @@ function clusterList(running) {
 }
 
 /** @param {Match} match @param {import("./core.js").Child} details */
-function matchRow({package: full, html_url, digest, tags, platforms, running, last_pulled_at}, details) {
+function matchRow({package: full, html_url, digest, tags, platforms, running, last_pulled_at, status}, details) {
 	return el(
 		"tr",
 		{"data-row": true},
@@ -43,6 +44,7 @@ function matchRow({package: full, html_url, digest, tags, platforms, running, la
 			" ",
 			el("span", {class: "tags"}, tags.slice(0, 3).map(tag => chip(tag)),
 				tags.length > 3 && (tags.length < TAGS_MAX ? `+${tags.length - 3}` : "…")),
+			statusMarks({status}, new URL(html_url).pathname),
 			el("span", {class: "detail"}, el("code", {title: digest}, digest.slice(7, 19)), " ", el("bdi", null, platforms.join(", "))),
 		),
 		el("td", {class: "wraps"}, details),
@@ -89,10 +91,7 @@ function matchTable(request, {heading, details, empty, above}) {
 
 /** @param {Api.PolicyViolationMatch | Api.SecurityImage} match */
 export function violationDetails({policy}) {
-	return [
-		policyBadge(policy.state),
-		policy.violations.map(one => el("span", {class: "detail"}, el("bdi", null, violationText(one.message)))),
-	];
+	return policy.violations.map(one => el("div", null, el("bdi", null, violationText(one.message))));
 }
 
 /** @param {string} path @param {Api.Policy} policy */
@@ -104,7 +103,9 @@ export function violationList(path, {mode, pending}) {
 		const answer = await api(`${path}?${new URLSearchParams(cursor)}`);
 		for (const former of /** @type {typeof names} */ (answer.data.former_names ?? [])) {
 			names.push(former);
-			answer.data.matches.push(...former.matches.map(match => ({...match, package: former.name})));
+			// The verdict under a former name differs from the image's own status.
+			answer.data.matches.push(...former.matches.map(match => ({...match, package: former.name,
+				status: [{state: match.policy.state.replace("waiting", "checking")}]})));
 		}
 		return answer;
 	};

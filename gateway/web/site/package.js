@@ -16,7 +16,7 @@ import {
 } from "./core.js";
 import {artifactView} from "./artifact";
 import {missingPage, packageHeader, packageHere, platformsHeading, platformsOf, releaseTag, sizeOf, tagChips, tagsOf, versionsOf} from "./listing";
-import {hasTrust, versionMarks} from "./marks";
+import {hasTrust, statusNotices, versionMarks} from "./marks";
 import {pulls} from "./pulls";
 import {readmeCard} from "./readme";
 import {reasonText} from "./reason";
@@ -41,7 +41,7 @@ function tagRow(version, withActor, complete) {
 	return el(
 		"tr",
 		{"data-row": true},
-		el("td", {class: "wide"}, tagChips(tags, below(version.id), {complete}), versionMarks(version)),
+		el("td", {class: "wide"}, tagChips(tags, below(version.id), {complete}), versionMarks(version, below(version.id))),
 		trustColumn?.trustCell(version, `${below(version.id)}?tab=vulnerabilities`),
 		el("td", {class: "time"}, ago(version.updated_at, "short")),
 		withActor && el("td", {class: "time minor"}, version.updated_by?.login),
@@ -139,13 +139,11 @@ function usageAndTags(about, login) {
 			el("a", {href: `${below("versions")}?view=all`}, t.allVersions),
 		);
 	const version = {...tag, id: tag.version_id, name: tag.digest},
-		refused =
-			tag.trust?.policy === "refused" &&
-			notice("danger", overview.refused(tag.name), " ", el("a", {href: `${below(version.id)}?tag=${tag.name}`}, overview.why));
+		status = statusNotices(tag, ["held", "update_waiting"], `${below(version.id)}?tag=${tag.name}`);
 	const name = releaseTag(shownVersions(about).filter(one => one.id === version.id).flatMap(tagsOf)) ?? tag.name;
 	const artifact = about.viewer.role !== "auditor" && artifactView(here, version, name);
 	return [
-		about.viewer.role === "auditor" ? refused : artifact ? [refused, artifact] : useImageCard(full, name, tag.digest, about.visibility !== "public", login, refused),
+		about.viewer.role === "auditor" ? status : artifact ? [status, artifact] : useImageCard(full, name, tag.digest, about.visibility !== "public", login, status),
 		el("h2", null, about.releases?.length > 0 ? overview.releasesFirst : t.tags),
 		tagTable(about),
 		el("p", {class: "more"}, el("a", {href: below("versions")}, t.allTagsAndVersions)),

@@ -1,6 +1,7 @@
 // The table of packages in lists and search results.
 import {ago, chip, count, el, kindIcon, size, t, table} from "./core.js";
 import {visibilityMark} from "./listing";
+import {statusMarks} from "./marks";
 import {severityBar, trustCell} from "./trust_marks";
 import {texts} from "../text/package_table";
 
@@ -19,21 +20,21 @@ const sorted = new URLSearchParams(location.search).get("sort") || defaultSort;
 
 /** @param {Api.Package} one with its summary @param {boolean} named with its owner @param {boolean} scanned */
 function packageRow(one, named, scanned) {
-	const {tags, version_id, trust, vulnerabilities, truncated, recent_pulls, size: bytes} =
+	const {tags, version_id, status, trust, vulnerabilities, truncated, recent_pulls, size: bytes} =
 		/** @type {Api.PackageSummary} */ (one.summary);
 	const path = one.html_url ? new URL(one.html_url).pathname : null; // empty if the viewer cannot open the package
 	const prefix = named && el("span", {class: "owner"}, `${one.owner.login}/`);
 	const link = el(path ? "a" : "span", {class: "name", href: path}, prefix, el("bdi", null, one.name));
 	const about = one.description && el("span", {class: "about brief"}, el("bdi", null, one.description));
 	// PKG/package/NAME becomes PKG/NAME/ID, as in packageHere().
-	const report = path?.replace(/^((?:\/[^/]+){4})\/package(?!\/package(?:$|\/|%))/, "$1")
-		.concat(`/${version_id}?tab=vulnerabilities`);
+	const version = path?.replace(/^((?:\/[^/]+){4})\/package(?!\/package(?:$|\/|%))/, "$1")
+		.concat(`/${version_id}`);
 	return el(
 		"tr",
 		{"data-row": true},
 		el("td", {class: "wide"}, el("div", {class: "entry"}, kindIcon(one.kind), el("div", null, link, " ", visibilityMark(one.visibility), about))),
-		el("td", {class: "newest"}, tags.map(tag => Object.assign(chip(tag), {title: tag}))),
-		scanned && trustCell({trust: trust ?? undefined}, report),
+		el("td", {class: "newest"}, tags.map(tag => Object.assign(chip(tag), {title: tag})), statusMarks({status}, version)),
+		scanned && trustCell({trust: trust ?? undefined}, version && `${version}?tab=vulnerabilities`),
 		sorted === "severity" && el("td", {"data-label": texts.allVersions},
 			vulnerabilities && severityBar(vulnerabilities, path, truncated ? "critical" : null)),
 		el("td", {class: sorted === "size" ? "number" : "number minor"}, size(bytes)),

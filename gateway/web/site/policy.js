@@ -1,6 +1,6 @@
 // The pull policy of an organization, a user (/settings/policy) or a package (PKG/NAME/policy). The views for signers,
 // blocks and violations are loaded on demand.
-import {accountHeader, api, el, icon, notFoundPage, nullIfNotFound, page, redirectTo, signInAddress, t, tabs} from "./core.js";
+import {accountHeader, api, el, icon, notFoundPage, notice, nullIfNotFound, page, redirectTo, redrawSoon, signInAddress, t, tabs} from "./core.js";
 import {mayChangeSettings, missingPage, packageHeader, packageHere} from "./listing";
 import {org, organizationPage} from "./organization";
 import {policyForm} from "./policy_form";
@@ -21,7 +21,10 @@ async function load() {
 		return mayChange => signerList(`${path}/signers`, data, mayChange);
 	}
 	const {data} = await api(`${path}/policy`);
-	if (view === "rules") return (mayChange, signersPath) => policyForm(`${path}/policy`, data, {mayChange, signersPath, ofOwner: !here});
+	if (data.pending) redrawSoon();
+	if (view === "rules")
+		return (mayChange, signersPath) => [data.pending && notice("", texts.pending),
+			policyForm(`${path}/policy`, data, {mayChange, signersPath, ofOwner: !here})];
 	const {violationList} = await import("./matches.js");
 	return () => violationList(`${path}/policy/violations`, data);
 }
@@ -50,6 +53,7 @@ else
 			own = owner === user.login;
 		const href = own ? "/settings/policy" : `/organizations/${owner}/settings/policy`;
 		// The text is the same whether or not the owner has a policy, because a package's admins may be unable to read it.
-		const inherited = here && [" ", texts.inherited(owner), " ", (own || organizations.includes(owner)) && el("a", {href}, texts.ownerPolicy)];
+		const inherited = here && [" ", texts.inherited(owner), " ", (own || organizations.includes(owner)) &&
+			[el("a", {href}, texts.ownerPolicy), " · ", el("a", {href: `${href}?view=blocks`}, texts.views.blocks)]];
 		return [await header, frame(draw(mayChange, `${own ? "user" : `orgs/${owner}`}/signers`), inherited)];
 	});

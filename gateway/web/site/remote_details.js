@@ -14,6 +14,7 @@ import {
 	formatDuration,
 	notice,
 	onSubmit,
+	pager,
 	redrawSoon,
 	session,
 	settingRow,
@@ -27,7 +28,9 @@ import {
 	whileBusy,
 } from "./core.js";
 import {cacheClients} from "./clients";
+import {statusMarks} from "./marks";
 import {numbered, pages} from "./organization";
+import {withParameters} from "./platforms";
 import {modeName, stateName, statusBadge} from "./remote";
 import {texts} from "../text/remote_details";
 
@@ -109,6 +112,28 @@ function packageList({mode}, {data, last}) {
 		data.some(one => one.conflicts.length > 0) && el("p", {class: "quiet"}, texts.conflictsWhy),
 		pages(last),
 	];
+}
+
+/** The images that wait in a cache, with links to the pages that release them. @param {string} path @param {Api.Remote} remote */
+async function waitingList(path, {owner, status}) {
+	if (!status.waiting_images) return null;
+	const number = Number(new URLSearchParams(location.search).get("waiting")) || 1,
+		address = (/** @type {number} */ page) => withParameters({waiting: String(page)});
+	const {data, last} = await api(`${path}/waiting?per_page=30&page=${number}`);
+	const row = (/** @type {Api.WaitingImage} */ {package: name, tag, digest, until, blocked}) => {
+		const href = `/orgs/${owner.login}/packages/container/${/^package(\/|$)/.test(name) ? "package/" : ""}` +
+			`${encodeURIComponent(name)}/versions?tag=${tag}`;
+		const state = blocked ? "blocked" : "waiting";
+		return el("tr", {"data-row": true},
+			el("td", {class: "wide wraps"}, el("a", {class: "name", href}, `${name}:${tag}`),
+				statusMarks({status: [{state, scope: null, reason: null, until, digest}]})),
+			el("td", null, el("code", {title: digest}, digest.slice(7, 19))),
+			el("td", {class: "time", "data-label": texts.delayEnds}, until && upcoming(until)));
+	};
+	return el("section", {id: "waiting"},
+		el("h2", null, texts.waitingImages(count(status.waiting_images))),
+		table([t.tag, t.digest, [texts.delayEnds, "time"]], data.map(row)),
+		pager(number > 1 ? address(1) : null, last > number ? address(number + 1) : null));
 }
 
 /** @param {string} path */
@@ -209,7 +234,7 @@ export async function remoteDetails(path, listAddress, isOwner) {
 	const [found, list] = await Promise.all([api(path), numbered(`${path}/packages${filter && `?state=${filter}`}`, 30)]),
 		remote = /** @type {Api.Remote} */ (found.data);
 	if (remote.active && remote.status.waiting + remote.status.failing > 0) redrawSoon();
-	const usage = remote.mode === "cache" ? await cacheUsage(remote) : [];
+	const [usage, waiting] = await Promise.all([remote.mode === "cache" ? cacheUsage(remote) : [], waitingList(path, remote)]);
 	const selects = [remote.packages, remote.tags, remote.delay_tags].some(list => list?.some(one => one !== "*"));
 	const mayCount = !(await session).user?.auditor || (await isOwner);
 	const matches =
@@ -235,6 +260,7 @@ export async function remoteDetails(path, listAddress, isOwner) {
 					mayEdit ? button(texts.edit, edit) : remote.active && button(texts.deactivate, deactivate),
 				),
 		),
+		waiting,
 		matches,
 		...usage,
 		packageList(remote, list),

@@ -2,6 +2,7 @@
 // opens it.
 import {accountAddress, ago, api, avatar, command, el, icon, list, OWNER, page, pager, redirectTo, t} from "./core.js";
 import {chosenClient, pullCommand, registry} from "./commands";
+import {statusMarks} from "./marks";
 import {packageTable} from "./package_table";
 import {newLoginOf} from "./renamed";
 import {imageAddress, imageName, isSearchable, withPlainHyphens} from "./search_results";
@@ -60,6 +61,7 @@ function image(one) {
 		"li",
 		{"data-row": true},
 		el("a", {class: "name", href: imageAddress(one)}, imageName(one)),
+		statusMarks(one, imageAddress(one)),
 		el("span", {class: "quiet"}, " · ", search.matched[one.matched], " · ", ago(one.created_at)),
 		command(pullCommand(chosenClient(), one.reference.replace(/^[^/]*/, registry))),
 	);

@@ -46,7 +46,7 @@ function verdict({state, violations}, here, actions) {
 			null,
 			texts.policyOf(one.policy === "owner" ? here.owner : here.full),
 			el("bdi", null, violationText(one.message)),
-			new Date(one.from).getTime() > Date.now() && [" (", texts.takesEffect, ago(one.from), ")"],
+			new Date(one.from).getTime() > Date.now() && [" (", texts.takesEffect, ago(one.from, "long", texts.soon), ")"],
 		),
 	);
 	return notice(
@@ -102,11 +102,21 @@ function coverageNotice({partial, distributions, unmatched_packages, unreadable_
 	return partial && notice("warning", texts.partial, el("ul", {class: "violations"}, gaps.map(gap => (gap ? el("li", null, gap) : null))));
 }
 
+/** The result of each platform, so that a failed scan does not hide the others. @param {Api.TrustReport["scan"]} scan */
+function platformResults({images = []}) {
+	return images.length > 0 && definitions(images.map(({version_id, platform, state, distinct_vulnerabilities: counts}) => [
+		el("a", {href: `${version_id}?tab=vulnerabilities`}, platform),
+		counts ? severityBar(counts) : state === "failed" ? badge(texts.platformFailed, "warning", "warning") : texts.platformWaiting,
+	]));
+}
+
 /** @param {Api.TrustReport} trust @param {import("./core.js").Child} actions */
 function scanSummary({scan, distinct_vulnerabilities: vulnerabilities}, actions) {
 	const line = (/** @type {any[]} */ ...content) => el("div", {class: "tools"}, el("div", null, content), actions);
 	if (scan.state === "unsupported") return notice("", texts.unsupported);
-	if (scan.state === "failed") return [notice("warning", texts.failed, " ", el("bdi", null, scan.error)), line()];
+	if (scan.state === "failed")
+		return [notice("warning", scan.images?.length ? texts.someFailed : texts.failed, " ", el("bdi", null, scan.error)),
+			platformResults(scan), line()];
 	if (scan.state !== "done" || !vulnerabilities) return [notice("", scan.state === "off" ? texts.noScanner : texts.waiting), coverageNotice(scan)];
 	const counts = /** @type {Record<string, number>} */ (vulnerabilities);
 	const found = Object.keys(severityNames).some(severity => counts[severity] > 0);
@@ -196,6 +206,7 @@ export async function trustReport(here, version, state, {tab, image, changed}) {
 	changed(trust);
 	const allowed = el("div");
 	if (policy.violations.some(one => one.rule !== "waiting")) loadInto(allowed, () => allowedTagLink(here, version).catch(() => null));
+	const policyLink = role === "admin" && [" · ", el("a", {href: here.below("policy")}, texts.showPolicy)];
 	const part = (/** @type {any} */ content) => el("div", {class: "tidy"}, content);
 	/** @type {Record<string, () => HTMLElement[]>} */
 	const content = {
@@ -205,5 +216,5 @@ export async function trustReport(here, version, state, {tab, image, changed}) {
 			part(scan.state === "done" && findings(path, version.kind === "index", excepts ? vulnerability => exceptionButton({vulnerability}) : null, scan)),
 		],
 	};
-	return {verdict: verdict(policy, here, [allowed, excepts && exceptionButton({digest: version.name})]), content: content[tab]?.() ?? [part(facts)]};
+	return {verdict: verdict(policy, here, [allowed, excepts && exceptionButton({digest: version.name}), policyLink]), content: content[tab]?.() ?? [part(facts)]};
 }

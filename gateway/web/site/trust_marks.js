@@ -10,7 +10,7 @@ export const trustHeading = texts.trust;
 export const severityNames = texts.severities;
 
 /** @type {Record<string, Tone>} */
-const TONES = {refused: "danger", grace: "warning", audit: "warning", spared: "warning", passed: "good"};
+const TONES = {refused: "danger", grace: "warning", audit: "warning", spared: "warning"};
 
 /** @param {string} key the state of a policy */
 export const toneOf = key => TONES[key] ?? "";
@@ -62,10 +62,7 @@ export function severityBar(counts, href, truncated) {
 	);
 }
 
-/** @param {string} state */
-export function policyBadge(state) {
-	return badge(texts.policyStates[state] ?? state, toneOf(state));
-}
+export const passedBadge = () => badge(texts.passed, "good");
 
 /** The findings, or why there are none. @param {Api.TrustSummary} trust @param {string | null} [href] the report */
 function scanMark({scan, stale, partial, empty, policy, distinct_vulnerabilities: vulnerabilities}, href) {
@@ -84,12 +81,10 @@ function scanMark({scan, stale, partial, empty, policy, distinct_vulnerabilities
 export function trustMarks({trust, signed, kind}, href) {
 	return trust && [
 		!(trust.scan === "unsupported" && (kind === "signature" || kind === "attestation")) && scanMark(trust, href),
-		trust.partial && trust.scan === "done" && badge(texts.partial, "warning", "warning"),
 		trust.stale && badge(texts.stale, "warning", "clock"),
 		trust.signed_by.length > 0
 			? badge(texts.signed, "good", "shield", texts.signedBy(trust.signed_by.join(texts.comma)))
 			: signed && badge(texts.unverified),
-		!["none", "passed"].includes(trust.policy) && policyBadge(trust.policy),
 	];
 }
 

@@ -16,6 +16,7 @@ import {
 	nullIfNotFound,
 	page,
 	showDialog,
+	showInfo,
 	showToast,
 	size,
 	t,
@@ -27,10 +28,10 @@ import {artifactView, foreignSize} from "./artifact";
 import {chosenClient, clientSetup, commandLine, pullCommand, registry} from "./commands";
 import {commitFact} from "./commits";
 import {kindName, missingPage, packageHeader, packageHere, platformsOf, releaseTag, sizeOf, tagsOf} from "./listing";
-import {digestInTag, hasTrust, versionMarks} from "./marks";
+import {digestInTag, hasTrust, statusNotices, versionMarks} from "./marks";
 import {imagesOf, isAttachment, platformName, stepText, withParameters} from "./platforms";
 import {pulls} from "./pulls";
-import {policyBadge, trustMarks} from "./trust_marks";
+import {passedBadge, trustMarks} from "./trust_marks";
 import {texts} from "../text/version";
 
 /** @typedef {Required<Api.VersionContents> & {version: Required<Api.PackageVersion>}} Contents */
@@ -62,7 +63,8 @@ function section(title, content) {
 	return content && el("section", {class: "part tidy"}, el("h2", null, title), content);
 }
 
-async function addTag() {
+/** @param {Api.PackageVersion} version */
+async function addTag(version) {
 	const {moveTag} = await import("./tag_force.js");
 	const input = el("input", {
 		id: "tag",
@@ -72,6 +74,7 @@ async function addTag() {
 		title: texts.tagRule,
 	});
 	const content = [
+		statusNotices(version, ["held", "update_waiting"]),
 		el("p", null, t.addTagWhy),
 		el("div", {class: "field"}, el("label", {for: "tag"}, t.tag), input),
 	];
@@ -113,7 +116,7 @@ function tags(version, changes) {
 					),
 			),
 		),
-		actions.tag.allowed && el("li", {class: "add"}, el("button", {type: "button", click: addTag}, t.addTag)),
+		actions.tag.allowed && el("li", {class: "add"}, el("button", {type: "button", click: () => addTag(version)}, t.addTag)),
 	);
 }
 
@@ -233,8 +236,8 @@ function signatures(digest, all) {
 /** The attachments that an index lists. @param {Contents} contents */
 const listedAttachments = ({manifests}) => manifests.filter(one => isAttachment(one) && one.version_id !== null);
 
-/** @param {View} view @param {any} report */
-function attachmentsTab({contents, image, selected}, report) {
+/** @param {View} view @param {any} report @param {any} notices links to the indexes that list it */
+function attachmentsTab({contents, image, selected}, report, notices) {
 	const subjects = selected && image ? [contents, image] : [contents],
 		attached = subjects.flatMap(one => one.attached);
 	const names = new Map([...imagesOf(contents)].map(([name, one]) => [one.digest, name]));
@@ -257,7 +260,8 @@ function attachmentsTab({contents, image, selected}, report) {
 		subjects.map(one => section(one === contents ? texts.signatures : texts.platformSignatures, signatures(one.name, one.attached.filter(item => item.kind === "signature")))),
 		section(t.attached, attachmentTable(attached.filter(one => one.kind !== "signature"), listed)),
 		subjects.some(one => one.attached.length >= ATTACHED_MAX) && notice("", texts.firstAttached(ATTACHED_MAX)),
-		attached.length + listed.length === 0 && el("div", {class: "empty"}, icon("link"), el("h2", null, texts.noAttachments), el("p", null, texts.noAttachmentsWhy)),
+		contents.version.parents.length > 0 ? section(texts.indexAttachments, [el("p", null, texts.indexAttachmentsWhy), notices])
+			: attached.length + listed.length === 0 && el("div", {class: "empty"}, icon("link"), el("h2", null, texts.noAttachments), el("p", null, texts.noAttachmentsWhy)),
 	];
 }
 
@@ -285,17 +289,61 @@ function copyButton(tag) {
 	return el("button", {type: "button", click: () => ask()}, texts.copyTo);
 }
 
-/** Only for the package's owners and site admins. @param {View} view */
-function blockButton({contents, image, platform, selected, state: {user, owned_organizations}}) {
+/** The lists of blocks that the viewer can change, or "". @param {import("./core.js").Session} state */
+const blockScopes = ({user, owned_organizations}) => ({
+	owner: here.owner === user?.login ? "user" : owned_organizations.includes(here.owner) ? `orgs/${here.owner}` : "",
+	site: user?.elevation ? "admin" : "",
+});
+
+/** The package's other admins learn whom to ask. @param {View} view */
+function blockButton({contents, image, platform, selected, state}) {
 	const part = selected && image && platform ? {name: platform, digest: image.name} : undefined;
 	if ((part && image ? image : contents).block) return false;
-	const scopes = [
-		here.owner === user?.login ? "user" : owned_organizations.includes(here.owner) ? `orgs/${here.owner}` : "",
-		user?.elevation ? "admin" : "",
-	].filter(Boolean);
-	const ask = async () => (await import("./blocks.js")).addBlocks(scopes, contents.name, part);
-	return scopes.length > 0 &&
-		el("button", {type: "button", click: () => ask()}, texts.block);
+	const scopes = Object.values(blockScopes(state)).filter(Boolean);
+	const ask = async () => scopes.length === 0 ? showInfo(texts.blockTitle, el("p", null, texts.askOwner(here.owner)))
+		: (await import("./blocks.js")).addBlocks(scopes, contents.name, part);
+	return (scopes.length > 0 || contents.version.viewer.role === "admin") &&
+		el("button", {type: "button", click: ask}, texts.block);
+}
+
+/**
+ * The version's status, each condition with the way to change it. The trust report explains a policy's verdict.
+ * @param {Required<Api.PackageVersion>} version @param {import("./core.js").Session} state
+ */
+function statusOf(version, state) {
+	const scopes = blockScopes(state),
+		admin = version.viewer.role === "admin";
+	/** @param {Api.VersionCondition} one */
+	const lift = ({scope, digest}) => {
+		const list = scopes[scope === "site" ? "site" : "owner"];
+		if (!list) return admin && el("p", null, scope === "site" ? texts.askSite : texts.askOwner(here.owner));
+		const ask = async () => (await import("./blocks.js")).liftBlock(list, digest ?? "");
+		return state.read_only === null && el("p", {class: "below"},
+			el("button", {type: "button", click: ask}, texts.lift));
+	};
+	/** Only those who can change a policy see the reasons of its exceptions. @param {Api.VersionCondition} one */
+	const exception = ({scope, digest}) => {
+		const [resource, href] = scope === "package" ? [admin && path, below("policy")]
+			: [scopes.owner, `${scopes.owner === "user" ? "" : `/organizations/${here.owner}`}/settings/policy`];
+		if (!resource) return null;
+		const reason = el("div");
+		if (digest) loadInto(reason, async () => {
+			/** @type {Api.PolicyException[]} */
+			const all = (await api(`${resource}/policy`)).data.exceptions ?? [];
+			return all.filter(one => one.digest === digest).map(one => el("p", null, texts.reason, el("bdi", null, one.reason)));
+		});
+		return [reason, el("a", {href}, texts.changePolicy)];
+	};
+	const holds = () => admin && el("a", {href: below("storage")}, texts.changeHolds);
+	/** @type {Record<string, (one: Api.VersionCondition) => any>} */
+	const actions = {
+		blocked: one => [one.digest !== version.name && el("p", null, texts.blockOf, el("code", null, one.digest?.slice(0, 19))), lift(one)],
+		exempted: exception,
+		held: holds,
+	};
+	const reported = hasTrust(version) && !needsImage && tab !== "attachments"
+		? ["refused", "checking", "audit", "spared", "grace", "partly_scanned"] : [];
+	return statusNotices(version, ["update_waiting", ...reported], one => actions[one.state]?.(one));
 }
 
 /** @param {Api.PackageVersion} version */
@@ -425,10 +473,11 @@ function tabBar({contents, image, state}) {
 /** Draws the verdict of the header. @param {HTMLElement} place @param {Api.PackageVersion} version */
 function drawMarks(place, version) {
 	const href = withParameters({tab: "vulnerabilities", files: null}),
-		passed = version.trust?.policy === "passed" && version.trust.scan === "done";
+		passed = version.trust?.policy === "passed" && version.trust.scan === "done" &&
+			!version.status?.some(one => ["blocked", "exempted"].includes(one.state));
 	fill(
 		place,
-		hasTrust(version) && [trustMarks(version, href), passed && policyBadge("passed")],
+		hasTrust(version) && [trustMarks(version, href), passed && passedBadge()],
 		versionMarks({...version, immutable_tags: []}),
 	);
 }
@@ -464,6 +513,7 @@ function loadReport({contents: {version}, image, platform, selected, tag, state}
 async function auditorPage(state) {
 	const version = (await api(`${path}/versions/${id}?include=viewer`).catch(nullIfNotFound))?.data;
 	if (!version) return missingPage(here, id);
+	Object.assign(version, (await api(`${path}/versions?include=trust&digest=${version.name}`)).data[0]);
 	const offered = ["overview", "vulnerabilities", "pulls"],
 		marks = el("span", {class: "tags"}),
 		verdict = el("div", {id: "verdict"});
@@ -471,6 +521,7 @@ async function auditorPage(state) {
 		await header(),
 		el("div", {class: "title version-title"}, el("h2", null, tagsOf(version)[0] ?? version.name.slice(7, 19)), marks),
 		tabs(texts.tabs.label, tab, offered.map(key => [key, withParameters({tab: key}), texts.tabs[key]])),
+		statusOf(version, state),
 		verdict,
 		tab === "overview" && notice("", texts.auditing, el("p", null, el("code", null, version.name))),
 		tab === "pulls"
@@ -499,7 +550,7 @@ page(full, async state => {
 		vulnerabilities: () => report,
 		layers: () => (image ? layersTab(image) : noImage()),
 		files: async () => (image ? (await import("./files.js")).filesTab(path, image) : noImage()),
-		attachments: () => attachmentsTab(view, report),
+		attachments: () => attachmentsTab(view, report, notices),
 		pulls: async () => (await import("./pull_records.js"))
 			.pullRecords([{package: full, digest: view.selected && image ? image.name : version.name}]),
 	};
@@ -510,7 +561,9 @@ page(full, async state => {
 		titleBar(view, title, marks),
 		tabBar(view),
 		wanted !== "" && !`${view.platform ?? platformName(version.platform)}/`.startsWith(`${wanted}/`) && notice("warning", texts.noPlatform(wanted)),
-		found.data.block && notice("danger", texts.blocked, el("p", null, found.data.block)),
+		statusOf(version, state),
+		// Under a former name, the blocks of that name's owner apply too.
+		found.data.block && version.status[0]?.state !== "blocked" && notice("danger", texts.blocked, el("p", null, found.data.block)),
 		tag !== undefined && (await about())?.remote && (await (await import("./history.js"))
 			.waitingImages(path, tag, version.viewer.role === "admin" && state.read_only === null)),
 		verdict,

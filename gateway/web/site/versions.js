@@ -140,10 +140,10 @@ function nameOf(version, versions) {
 	const label = (/** @type {string} */ digest) =>
 		versions.filter(one => one.name === digest).flatMap(tagsOf)[0] ?? digest.slice(7, 19);
 	if (subject !== null && version.kind !== "image" && tags.every(digestInTag)) return quiet(texts.attachedTo(label(subject)));
-	if (tags.length > 0) return [tagChips(tags, href, {most: 8}), ...(view === "deleted" ? [] : versionMarks(version))];
+	if (tags.length > 0) return [tagChips(tags, href, {most: 8}), ...(view === "deleted" ? [] : versionMarks(version, href))];
 	const {parents} = version;
 	const text = parents.length === 1 ? t.partOfOne(label(parents[0])) : t.partOf(parents.length);
-	return [parents.length === 0 ? quiet(t.noTag) : quiet(text, "quiet child"), ...versionMarks(version)];
+	return [parents.length === 0 ? quiet(t.noTag) : quiet(text, "quiet child"), ...(view === "deleted" ? [] : versionMarks(version, href))];
 }
 
 /** @param {Version} version */

@@ -13,6 +13,7 @@ export const texts = {
 		"If you block only one platform, the others can still be pulled by their own digests.",
 	reason: "Reason",
 	reasonWhy: "Every client whose pull is refused sees it. Characters outside ASCII appear as question marks there.",
+	showAll: "Show or lift blocks",
 	scope: "Scope",
 	siteScope: "The block covers the whole site.",
 	userScope: "The block covers only your packages. Other owners can still serve the same images.",

@@ -13,6 +13,7 @@ export const texts = {
 		"如果只封禁一个平台，其他平台仍可通过各自的摘要拉取。",
 	reason: "原因",
 	reasonWhy: "拉取被拒绝的每个客户端都会看到它，其中 ASCII 以外的字符会显示为问号。",
+	showAll: "查看或解除封禁",
 	scope: "范围",
 	siteScope: "此封禁覆盖整个站点。",
 	userScope: "此封禁仅覆盖您的软件包。其他所有者仍可提供相同的镜像。",

@@ -39,6 +39,9 @@ export const texts = {
 	patternSettings: {policy: "the pull policy", retention: "the retention settings", remote: "a remote", role: "a role"},
 	patternWhy: (/** @type {string} */ prefix) => `It begins with ${prefix}, but patterns omit the owner and the registry`,
 	link: (/** @type {string} */ name) => `Review the repository link of ${name}`,
+	waiting: (/** @type {number} */ n, /** @type {string} */ owner) =>
+		`${n.toLocaleString("en")} ${n === 1 ? "image is" : "images are"} waiting in the cache ${owner}`,
+	waitingWhy: "Upstream has moved tags, and the cache still serves their earlier images.",
 	linkWhy: (/** @type {string} */ name) => `The label of a copied image gave the repository ${name} access.`,
 	expired: "Expired ",
 	expires: "Expires ",

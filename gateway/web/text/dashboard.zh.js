@@ -38,6 +38,8 @@ export const texts = {
 	patternSettings: {policy: "拉取策略", retention: "保留设置", remote: "远程仓库", role: "角色"},
 	patternWhy: (/** @type {string} */ prefix) => `它以 ${prefix} 开头，但通配符不含所有者和镜像仓库`,
 	link: (/** @type {string} */ name) => `请检查 ${name} 关联的代码仓库`,
+	waiting: (/** @type {number} */ n, /** @type {string} */ owner) => `缓存 ${owner} 中有 ${n} 个镜像正在等待`,
+	waitingWhy: "上游已变更标签，缓存仍提供较早的镜像。",
 	linkWhy: (/** @type {string} */ name) => `复制的镜像中的标注使代码仓库 ${name} 获得了访问权限。`,
 	expired: "过期时间：",
 	expires: "过期时间：",

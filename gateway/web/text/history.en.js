@@ -3,7 +3,7 @@ export const texts = {
 	compare: "Compare with previous",
 	rollBack: "Roll back",
 	rollBackTitle: (/** @type {string} */ tag) => `Roll back ${tag}?`,
-	rollBackWhy: (/** @type {string} */ tag, /** @type {string} */ digest) => `The tag ${tag} will point to ${digest}, and clients will get that version with their next pull. No version is deleted.`,
+	rollBackWhy: (/** @type {string} */ tag, /** @type {string} */ digest) => `The tag ${tag} will point to ${digest}. No version is deleted.`,
 	compareFirst: (/** @type {string} */ digest) => `Compare with the current version (${digest})`,
 	tagChanged: (/** @type {string} */ tag) => `Not rolled back: ${tag} has changed since you opened this page. Reload the page to see its current version.`,
 	versionDeleted: "This version has been deleted. Restore it before you roll back.",

@@ -3,7 +3,7 @@ export const texts = {
 	compare: "与上一个比较",
 	rollBack: "回滚",
 	rollBackTitle: (/** @type {string} */ tag) => `回滚 ${tag}？`,
-	rollBackWhy: (/** @type {string} */ tag, /** @type {string} */ digest) => `标签 ${tag} 将指向 ${digest}，客户端下次拉取时会得到该版本。不会删除任何版本。`,
+	rollBackWhy: (/** @type {string} */ tag, /** @type {string} */ digest) => `标签 ${tag} 将指向 ${digest}。不会删除任何版本。`,
 	compareFirst: (/** @type {string} */ digest) => `与当前版本（${digest}）比较`,
 	tagChanged: (/** @type {string} */ tag) => `未回滚：${tag} 在您打开本页后已被更改。请刷新页面以查看其当前版本。`,
 	versionDeleted: "该版本已被删除。请先恢复，再回滚。",

@@ -7,8 +7,6 @@ export const overview = {
 	tagged: "Tagged images",
 	taggedCount: (/** @type {{tags: number, images: number, complete: boolean}} */ {tags, images, complete}) =>
 		`${images}${complete ? "" : "+"}, with ${tags}${complete ? "" : "+"} ${tags === 1 ? "tag" : "tags"}`,
-	refused: (/** @type {string} */ tag) => `A pull policy refuses ${tag}, so pulling it will fail.`,
-	why: "Show the reason",
 	overQuota: (/** @type {string} */ name) => `${name} has reached its storage quota, so pushes will fail. Delete versions, or ask for a larger quota.`,
 	showStorage: "Show storage",
 	missing: (/** @type {string} */ reference) => `This package has no version “${reference}”.`,

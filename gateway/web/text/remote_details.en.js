@@ -38,6 +38,8 @@ export const texts = {
 	copied: "Copied",
 	copiedTags: (/** @type {number} */ n, /** @type {string} */ size) => `${plural(n, "tag update", "tag updates")}, ${size}`,
 	nextRun: "Next run",
+	waitingImages: (/** @type {string} */ n) => `Waiting images (${n})`,
+	delayEnds: "Delay ends",
 	soon: "within a minute",
 	conflicts: (/** @type {string} */ tags) => `Conflicts: ${tags}`,
 	conflictsWhy: "A conflicting tag points to another image at the target, and was not overwritten. Delete it there, or allow overwriting in the rule's advanced settings.",

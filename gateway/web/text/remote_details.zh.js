@@ -38,6 +38,8 @@ export const texts = {
 	copied: "已复制",
 	copiedTags: (/** @type {number} */ n, /** @type {string} */ size) => `${n} 次标签更新，${size}`,
 	nextRun: "下次运行",
+	waitingImages: (/** @type {string} */ n) => `等待中的镜像（${n}）`,
+	delayEnds: "延迟结束",
 	soon: "一分钟内",
 	conflicts: (/** @type {string} */ tags) => `冲突：${tags}`,
 	conflictsWhy: "冲突的标签在目标端指向另一个镜像，因此未被覆盖。请在目标端删除该标签，或在规则的高级设置中允许覆盖。",

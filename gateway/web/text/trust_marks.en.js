@@ -11,10 +11,9 @@ export const texts = {
 	noComponents: "No components recognized",
 	notScanned: "Not scanned",
 	failed: "Scan failed",
-	partial: "Partly scanned",
 	stale: "Outdated data",
 	signed: "Signed",
 	signedBy: (/** @type {string} */ names) => `Signature verified: ${names}`,
+	passed: "Passed",
 	unverified: "Unverified signature",
-	policyStates: words({passed: "Passed", waiting: "Check pending", grace: "Grace period", audit: "Would be refused", spared: "Allowed (running)", refused: "Refused"}),
 };

@@ -11,10 +11,9 @@ export const texts = {
 	noComponents: "未识别出组件",
 	notScanned: "未扫描",
 	failed: "扫描失败",
-	partial: "仅部分扫描",
 	stale: "数据已过期",
 	signed: "已签名",
 	signedBy: (/** @type {string} */ names) => `签名已验证：${names}`,
+	passed: "已通过",
 	unverified: "签名未验证",
-	policyStates: words({passed: "已通过", waiting: "等待检查", grace: "宽限期", audit: "将被拒绝", spared: "运行中，暂予放行", refused: "已拒绝"}),
 };

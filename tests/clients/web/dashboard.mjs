@@ -97,7 +97,7 @@ await tests({
 		await open(
 			async page => {
 				await go(page, "/orgs/acme/packages/container/package/reports");
-				assert.match(await words(page, ".box:has-text('Use this image')"), /A pull policy refuses 0\.4\.0/);
+				assert.match(await words(page, ".box:has-text('Use this image')"), /A pull policy refuses this version/);
 				await go(page, "/orgs/labs/packages/container/package/trainer");
 				assert.match(await words(page, ".note"), /labs has reached its storage quota/);
 				await go(page, "/orgs/acme/packages/container/package/charts%2Fshop");

@@ -163,13 +163,13 @@ const asOwner = {
 
 	"lists and reports never show an unscanned, failed or outdated result as clean": () =>
 		signedIn(async page => {
-			await reloadUntil(page, OVERVIEW, /Signed\s+Refused/);
+			await reloadUntil(page, OVERVIEW, /Refused[^]*22 low\s+Signed/);
 			for (const address of [OVERVIEW, `${PACKAGE}/app/versions`]) {
 				await go(page, address);
-				assert.match(await tagRow(page, "1.0"), /1 critical, 1 high, 22 low\s+Signed\s+Refused/);
+				assert.match(await tagRow(page, "1.0"), /Refused[^]*1 critical, 1 high, 22 low\s+Signed/);
 				assert.match(await tagRow(page, "built"), /Scan failed/);
 				assert.match(await tagRow(page, "new"), /Not scanned/);
-				assert.match(await tagRow(page, "old"), /Partly scanned\s+Outdated data/);
+				assert.match(await tagRow(page, "old"), /Partly scanned[^]*Outdated data/);
 				assert.doesNotMatch(await tagRow(page, "old"), /No findings/);
 			}
 			for (const [name, pattern] of Object.entries({failed: /The scan failed.*<img/, waiting: /not been scanned yet/, stale: /data is outdated/})) {
@@ -188,7 +188,7 @@ const asOwner = {
 			await go(page, `${SECURITY}?q=CVE-2030-1`);
 			assert.match(await words(page), /outdated vulnerability data[^]*No scanned image matches/);
 			await go(page, `${POLICY}?view=violations`);
-			assert.match(await words(page, "tbody"), /Refused\s+CVE-2021-44228 \(critical\)/);
+			assert.match(await words(page, "tbody"), /Refused[^]*CVE-2021-44228 \(critical\)/);
 		}),
 
 	"a report lists the origin, signers, findings and components": () =>
@@ -417,7 +417,7 @@ const afterRename = {
 		signedIn(async page => {
 			await go(page, `${POLICY}?view=violations`);
 			assert.match(await words(page), new RegExp(`${org}/app is a former name of ${org}/moved`));
-			assert.match(await words(page, "tbody"), /Refused\s+not signed by release/);
+			assert.match(await words(page, "tbody"), /Refused[^]*not signed by release/);
 			assert.deepEqual(await layoutFaults(page), []);
 			await go(page, POLICY);
 			await page.fill("#hold_accounts", login);

@@ -94,7 +94,8 @@ BEGIN
 	RETURN QUERY SELECT p.id, p.name COLLATE "default", w.tag COLLATE "default", w.digest COLLATE "default",
 		w.seen_at, d.due_at
 	FROM package p JOIN waiting_image w ON w.package_id = p.id
-	CROSS JOIN LATERAL (SELECT w.seen_at + make_interval(secs => cache_tag_delay(p_remote, p.name, w.tag))) d(due_at)
+	CROSS JOIN LATERAL (SELECT w.seen_at + make_interval(secs => cache_tag_delay(p_remote, p.name, w.tag)))
+		AS d(due_at)
 	WHERE p_remote.mode = :REMOTE_CACHE AND p.namespace_id = p_remote.account_id AND p.deleted_at IS NULL
 	AND CASE WHEN w.digest = '' THEN false WHEN d.due_at > now() AND NOT w.released THEN true
 		WHEN any_block THEN cache_digest_blocked(p.id, w.digest) END;

@@ -12,7 +12,7 @@ $$;
 CREATE OR REPLACE FUNCTION exemption_status(p_package package, t version_trust, p_scope text, p_document jsonb)
 RETURNS jsonb LANGUAGE plpgsql STABLE AS $$
 DECLARE
-	begins timestamptz := (SELECT min((v ->> 'from')::timestamptz) FROM jsonb_array_elements(t.violations) v
+	ends timestamptz := (SELECT min((v ->> 'from')::timestamptz) FROM jsonb_array_elements(t.violations) v
 		WHERE v ->> 'policy' = p_scope AND v ->> 'rule' = 'vulnerabilities');
 	levels integer := array_position('{critical,high,medium,low,unknown}',
 		p_document #>> '{vulnerabilities,severity}');
@@ -31,8 +31,8 @@ BEGIN
 		END IF;
 	END IF;
 	IF p_document @? '$.exceptions[*].vulnerability' AND 0 < ANY (t.counts[:levels])
-	   AND coalesce(begins > now(), true) THEN
-		RETURN (SELECT status_entry('exempted', p_scope, v.message, begins, NULL)
+	   AND coalesce(ends > now(), true) THEN
+		RETURN (SELECT status_entry('exempted', p_scope, v.message, ends, NULL)
 			FROM vulnerability_violations(ARRAY(SELECT version_images(t.manifest_id)),
 				p_document || '{"exceptions": []}', p_package.name) v
 			WHERE coalesce(v.begins <= now(), true));
@@ -62,7 +62,8 @@ BEGIN
 					AS v(policy text, rule text, "from" timestamptz)
 				WHERE v.policy = e.scope AND violation_shown(v.rule, v."from")) END, NULL)
 		FROM violation_effects(p_package.id, p_manifest_id, t.violations, NULL) e WHERE e.effect = state
-		AND (state <> 'grace' OR NOT to_jsonb(exemptions) @> jsonb_build_array(jsonb_build_object('scope', e.scope)))
+		AND (state <> 'grace'
+			OR NOT to_jsonb(exemptions) @> jsonb_build_array(jsonb_build_object('scope', e.scope)))
 		GROUP BY e.scope ORDER BY e.scope) || exemptions;
 END $$;
 
@@ -121,12 +122,13 @@ BEGIN
 		IF v.partial AND v.scan_state = 'done' OR v.scan_state = 'failed' THEN
 			entries := entries || ARRAY(SELECT status_entry('partly_scanned', NULL,
 					string_agg(s.platform, ', '), NULL, NULL)
-				FROM mixed_scans(CASE v.scan_state WHEN 'failed' THEN ARRAY(SELECT version_images(v.id)) END) s
+				FROM mixed_scans(CASE v.scan_state WHEN 'failed'
+					THEN ARRAY(SELECT version_images(v.id)) END) s
 				WHERE s.state = 'failed' HAVING v.scan_state = 'done' OR count(*) > 0);
 		END IF;
 		IF any_hold AND v.id IS NOT NULL THEN
-			entries := entries || ARRAY(SELECT status_entry('held', NULL, array_to_string(c, ', '), NULL, NULL)
-				FROM version_holders(p.id, v.id) c WHERE c <> '{}');
+			entries := entries || ARRAY(SELECT status_entry('held', NULL, array_to_string(c, ', '),
+				NULL, NULL) FROM version_holders(p.id, v.id) c WHERE c <> '{}');
 		END IF;
 		statuses := statuses || jsonb_build_object(v.digest, entries);
 	END LOOP;
