@@ -183,7 +183,7 @@ await tests({
 			async page => {
 				await go(page, home);
 				assert.match(await words(page, "aside"), /Tagged images\s+2, with 3 tags/);
-				await page.evaluate(() => fetch("/api/v3/user/packages/container/app", {method: "DELETE"}));
+				await page.evaluate(() => fetch("/api/v3/user/packages/container/app", {method: "DELETE", body: ""}));
 				await go(page, home);
 				assert.match(await words(page, "h1"), /app was deleted/);
 				await page.click("button:text-is('Restore')");

@@ -61,7 +61,12 @@ await tests({
 		assert.deepEqual(await layoutFaults(page), []);
 		await page.click(".note button");
 		await page.waitForSelector(".version-title >> text=old");
-		await page.evaluate(() => fetch("/api/v3/user/packages/container/app", {method: "DELETE"}));
+		await go(page, `${APP}/settings`);
+		await page.click("#delete button");
+		await page.fill("#confirm", "app");
+		await page.click("dialog [type=submit]");
+		await page.waitForSelector("h1 >> text=app was deleted");
+		assert.deepEqual(await layoutFaults(page), []);
 		for (const tab of ["versions", ids.old, "settings"]) {
 			await go(page, `${APP}/${tab}`);
 			assert.match(await words(page, "h1"), /app was deleted/);
