@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 
 const READS = /\/api\/v3\/(effect|dry-runs?|markdown|session)\b|\/preview$|dry_run=true/;
-// Messages, results of tests, secrets that are shown once, drafts, and times that advance by themselves.
-const TRANSIENT = ".wrong, [aria-live], [data-kept], #matches, #secrets, datalist, time";
+// Messages, selections, results of tests, secrets that are shown once, drafts, and times that advance by themselves.
+const TRANSIENT = ".wrong, .selection, [aria-live], [data-kept], #matches, #secrets, datalist, time";
 
 /** The page's text and its choices, and the ids of the parts that it has kept from an earlier drawing. */
 function snapshot(page, omitted = []) {
