@@ -1,9 +1,10 @@
 // Finds text that a table cuts off.
 
-/** Runs in the page. Only descriptions (.brief) and text for screen readers (.away) may be clipped. */
+/** Runs in the page. Only descriptions (.brief), tags with a tooltip and text for screen readers may be clipped. */
 function findClipped() {
 	const clips = (overflow, content, box) => ["hidden", "clip"].includes(overflow) && content > box + 1;
-	return [...document.querySelectorAll("table, table :not(thead, thead *, .brief, .away, input, select, svg, svg *)")]
+	const exempt = "thead, thead *, .brief, .chip[title], .away, input, select, svg, svg *";
+	return [...document.querySelectorAll(`table, table :not(${exempt})`)]
 		.filter(one => {
 			const {overflowX, overflowY} = getComputedStyle(one);
 			return clips(overflowX, one.scrollWidth, one.clientWidth) || clips(overflowY, one.scrollHeight, one.clientHeight);

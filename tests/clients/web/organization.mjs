@@ -451,6 +451,7 @@ await tests({
 				await Promise.all([redrawn(page), page.selectOption("[aria-label=Category]", "org")]);
 				await Promise.all([redrawn(page), page.selectOption("[aria-label=Pushes]", "manifest.push")]);
 				assert.equal(await page.inputValue("[name=phrase]"), "action:org -action:manifest.push");
+				await page.click("tbody summary");
 				assert.equal(await page.locator("tbody dd a").first().getAttribute("href"), `/${SETTINGS.split("/")[2]}`);
 				await go(page, `${SETTINGS}/audit-log?phrase=no:sense`);
 				assert.match(await words(page, "[role=alert]"), /unknown qualifier/);
