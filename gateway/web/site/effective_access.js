@@ -96,7 +96,7 @@ export function accessReview(place, call = api) {
 		wrong = el("p", {class: "wrong", role: "alert"});
 	const apply = async () => {
 		const query = new URLSearchParams(inputs.map(({name, value}) => [name, value])),
-			// The list shows a team by its name, but the API takes its slug.
+			// Pages show a team by its name, but the API takes its slug.
 			[, prefix = "", name] = /^([\w.-]+\/)?(.*)$/.exec(query.get("team") ?? "") ?? [],
 			owner = prefix.slice(0, -1) || place.split("/")[1];
 		if (name && owner) query.set("team", prefix + (await (await import("./organization.js")).teamSlug(name, owner)));

@@ -194,6 +194,7 @@ export function checkFields(form) {
 		control.dispatchEvent(new Event("input", {bubbles: true}));
 	}
 	clearErrors(form);
+	form.querySelector(":scope > p.wrong")?.replaceChildren();
 	/** @type {HTMLInputElement[]} */
 	const invalid = [...form.querySelectorAll(/** @type {"input"} */ (":is(input, select, textarea):invalid"))];
 	for (const control of invalid)
