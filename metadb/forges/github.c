@@ -332,14 +332,11 @@ static int await_add_role(struct reader *r, const json_t *role, json_t *everywhe
 /* Reads the organization roles that give access to all repositories. */
 static int await_add_roles(struct reader *r, json_t *everywhere)
 {
-	json_t *found = NULL, *each;
+	json_t *roles, *each;
 	size_t i;
-	int rc = await_fetch_object(
-		r->f, r->a, arena_printf(r->a, "orgs/%s/organization-roles", r->name), &found);
+	int rc = await_fetch_roles(r->f, r->a, arena_printf(r->a, "orgs/%s", r->name), &roles);
 
-	if (rc < 0 && (fetch_status(r->f) == 404 || fetch_status(r->f) == 422))
-		return 0; /* the organization does not have this feature */
-	json_array_foreach(json_object_get(found, "roles"), i, each)
+	json_array_foreach(roles, i, each)
 		if (rc == 0)
 			rc = await_add_role(r, each, everywhere);
 	return rc;

@@ -270,7 +270,7 @@ def test_sign_in_shows_what_github_said(cluster, connected):
 
 
 @pytest.mark.large
-@pytest.mark.parametrize("end", ["/members", "/memberships/founder"])
+@pytest.mark.parametrize("end", ["/members", "/memberships/founder", "/organization-roles"])
 def test_the_test_makes_the_requests_of_sync_and_sign_in(cluster, github, end):
     github.odd = lambda path, _query: (403, {"message": "an IP allow list is on"}) if path.endswith(end) else None
     assert "status 403 (an IP allow list is on)" in problems(cluster, github.settings())

@@ -74,7 +74,7 @@ async function test() {
 	const {ok, problems, notes, callback_url} = (await admin(`${PATH}/test`, {method: "POST", body: {}})).data;
 	showInfo(texts.test, el("div", null,
 		ok ? notice("good", texts.passed(callback_url)) : problemList(problems),
-		notes.map(text => el("p", null, text))));
+		notes.map(text => el("p", null, translated(text)))));
 }
 
 async function disconnect() {

@@ -10,6 +10,8 @@ export const texts = {
 		[/^the client ID is not that of the App (\d+)$/, "此客户端 ID 不属于 App $1。"],
 		[/^the name (\S+) belongs to another organization \(ID (\d+)\).*/, "名称 $1 属于另一个组织（ID $2）。请更正 ID，或在拥有该 ID 的组织中安装 App。"],
 		[/^the App is not installed in (\S+); install it at (\S+)$/, "$1 尚未安装此 App。请在 $2 安装。"],
+		[/^a request of sync or sign-in fails in (\S+): (.*)/, "同步或登录所需的请求在 $1 中失败：$2"],
+		[/^The roles for all repositories of (\S+) are not synced.*"(.*)".*/, "未同步 $1 中适用于所有代码仓库的角色。请在 App 的设置中添加权限“$2”，并在组织的设置中接受此更改。"],
 		[/^the App lacks the permission "(.*)" in (\S+);.*/, "App 在 $2 中缺少权限“$1”。请在 App 的设置中添加，并在组织的设置中接受此更改。"],
 		[/^the App is suspended in (\S+);.*/, "App 在 $1 中已被暂停。请在组织的设置中恢复。"],
 		[/^the App sees only some repositories of (\S+);.*/, "App 只能访问 $1 的部分代码仓库。请在其安装设置中选择“All repositories”。"],

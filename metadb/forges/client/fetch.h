@@ -91,6 +91,9 @@ void fetch_check_installation(const json_t *installation, const char *name, json
 			      json_t *gaps);
 /* Whether an installation may list the organization's roles, which is optional. */
 bool fetch_sees_roles(const json_t *installation);
+/* Lists them for the path orgs/NAME. *out is NULL if the organization lacks the feature. */
+int await_fetch_roles(struct fetch *f, struct arena *a, const char *organization,
+		      json_t **out) MUST_CHECK;
 /*
  * Gets a token of the installation, and makes the organization's requests of a sync and of a
  * sign-in with it, each for one entry. `app` is as above, and has the error.

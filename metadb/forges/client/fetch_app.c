@@ -97,6 +97,16 @@ bool fetch_sees_roles(const json_t *installation)
 			 "organization_custom_org_roles", "");
 }
 
+int await_fetch_roles(struct fetch *f, struct arena *a, const char *organization, json_t **out)
+{
+	json_t *found = NULL;
+	int rc = await_fetch_object(
+		f, a, arena_printf(a, "%s/organization-roles", organization), &found);
+
+	*out = rc == 0 ? json_object_get(found, "roles") : NULL;
+	return fetch_status(f) == 404 || fetch_status(f) == 422 ? 0 : rc;
+}
+
 static int await_usable_installation(struct fetch *app, struct arena *a, int64_t id,
 				     const json_t **out)
 {
@@ -166,6 +176,8 @@ int await_fetch_try_installation(struct fetch *app, struct arena *a, const json_
 			f, a,
 			arena_printf(a, "%s/memberships/%s", org, uri_escape(a, login, "")),
 			&found);
+	if (rc == 0 && fetch_sees_roles(installation))
+		rc = await_fetch_roles(f, a, org, &found);
 	app->response = f->response;
 	return rc < 0 ? fetch_fail(app, rc, "%s", fetch_error(f)) : 0;
 }
