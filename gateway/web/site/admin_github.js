@@ -1,7 +1,9 @@
 // /admin/github: connects the registry to GitHub through a GitHub App, and tests the connection.
-import {card, confirmDialog, el, field, fill, notice, onSubmit, showDialog, showInfo, splitList} from "./core.js";
+import {
+	card, confirmDialog, el, field, fill, formatDuration, normalizeDuration, notice, onSubmit, showDialog, showInfo,
+	spellDuration, splitList,
+} from "./core.js";
 import {admin, adminPage, menuItem} from "./admin";
-import {formatDuration, normalizeDuration, spellDuration} from "./forms.js";
 import {texts} from "../text/admin_github";
 
 const PATH = "admin/github";
