@@ -19,7 +19,8 @@ int await_password_find(struct metadb *db, struct arena *a, const char *login,
 {
 	return await_db_row(
 		db, a,
-		DB_READ("SELECT a.id, p.secret, a.suspended_at IS NOT NULL FROM account a LEFT JOIN "
+		DB_READ("SELECT a.id, p.secret, a.suspended_at IS NOT NULL "
+			"FROM account a LEFT JOIN "
 			"account_password p ON p.account_id = a.id AND password_allowed(a.id) "
 			"WHERE a.login = $1 AND a.kind = 1 AND a.deleted_at IS NULL",
 			login),
