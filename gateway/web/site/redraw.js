@@ -3,7 +3,8 @@
 import {el, fill, loadInto, reloadSession, showToast} from "./core";
 
 const POLL_MS = 2000;
-const POLLS = 60; // the interval grows, so that an unchanged page stops after about ten minutes
+const POLL_MS_MAX = 5000;
+const POLLS = 120; // of an unchanged page, so that an open tab does not keep an idle session alive
 const PARTS_MS = 1000; // how long a redraw waits for the parts that load themselves
 const BLOCKED_MS = 30;
 
@@ -81,10 +82,10 @@ export function replaceInPlace(old, fresh) {
 	}
 }
 
-/** Waits for the parts that load themselves, so that they do not flicker. @param {Element} root */
+/** Waits for the parts that load themselves, so that they do not flicker. In the text, times are absolute. @param {Element} root */
 async function textWhenLoaded(root) {
 	for (let ms = 0; ms < PARTS_MS && root.querySelector("[aria-busy]"); ms += BLOCKED_MS) await pause(BLOCKED_MS);
-	return root.textContent;
+	return [...root.querySelectorAll("time")].reduce((text, time) => text.replace(time.textContent, time.dateTime), root.textContent);
 }
 
 async function drawOffScreen() {
@@ -134,8 +135,10 @@ async function poll() {
 		failure = fresh.querySelector(".failed > p");
 	if (failure) showToast(failure.textContent);
 	if (failure || change !== changes || !isIdle()) return redrawSoon();
-	if (text !== drawnText) replaceInPlace(currentMain(), fresh);
-	drawnText = text;
+	if (text !== drawnText) {
+		replaceInPlace(currentMain(), fresh);
+		[drawnText, polls] = [text, 0];
+	}
 	return --pollsWanted > 0 ? redrawSoon() : undefined;
 }
 
@@ -145,7 +148,7 @@ async function poll() {
  */
 export function redrawSoon(times = 0) {
 	pollsWanted = Math.max(pollsWanted, times);
-	if (timer === 0 && polls < POLLS) timer = Number(setTimeout(poll, POLL_MS + polls * 250));
+	if (timer === 0 && polls < POLLS) timer = Number(setTimeout(poll, Math.min(POLL_MS + polls * 250, POLL_MS_MAX)));
 }
 
 document.addEventListener("input", (/** @type {any} */ {target}) => target.form && edited.add(target));
