@@ -217,13 +217,16 @@ def test_error_detail_is_shown_without_signed_text(scripted, detail, shown):
 
 
 @pytest.mark.large
-def test_gateway_replaces_a_revoked_delegation_key(start_cluster, store, entra, account):
+def test_gateway_replaces_a_revoked_delegation_key(request, start_cluster, start_store):
     """It waits for the gateway's regular test of a URL."""
+    store = start_store("azurite", tls=True, host="127.0.0.2")  # there is no redirect to the registry's own host
+    entra, account = Entra(store), StrictAccount(store)
+    for mock in entra, account:
+        request.addfinalizer(mock.close)
     cluster = start_cluster(storage=1, workers=1, settings=entra.settings(
-        "instance", url=store.url + "/revoked", endpoint=account.url, redirect="all", token_file=None))
+        "instance", endpoint=account.url, redirect="all", token_file=None))
     user = cluster.new_user()
     digest = user.registry().push_blob(f"{user.login}/app", random_bytes(MIB + 1))
-    cluster.metadb("bucket", "wait")
     wait_until_stored(cluster, digest)
 
     def redirected_status():

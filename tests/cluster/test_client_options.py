@@ -149,13 +149,13 @@ def test_webhook_keeps_the_settings_that_are_not_given(packhouse, owner):
     assert not packhouse.json(*change, "--secret-file", "none")["config"].get("secret")
 
 
-def test_issuers_are_managed(cluster, packhouse, owner, tmp_path):
-    (tmp_path / "keys").write_text(json.dumps(KubernetesCluster("cli").jwks()))  # so that nothing is fetched
+def test_issuers_are_managed(cluster, packhouse, owner):
+    (packhouse.home / "keys").write_text(json.dumps(KubernetesCluster("cli").jwks()))  # so that nothing is fetched
     packhouse("login", cluster.url(), stdin=cluster.env["PACKHOUSE_ADMIN_TOKEN"])
     packhouse("robot", "add", f"{owner.org}/pods")
     rules = json.dumps([{"match": {"sub": "pod"}, "robot": f"{owner.org}+pods"}])
     issuer = packhouse.json("issuer", "add", "https://id.invalid", "--audience", "cli", "--rules", "-",
-                            "--keys", tmp_path / "keys", stdin=rules)["id"]
+                            "--keys", "keys", stdin=rules)["id"]
     assert f"{owner.org}+pods" in packhouse("issuer", "show", issuer)
     assert "revokes the tokens" in packhouse.error("issuer", "set", issuer, "--enabled", "off")
     packhouse("issuer", "set", issuer, "--enabled", "off", "--rules", "none", "--yes")
