@@ -218,7 +218,7 @@ if (language === "en") await tests({
 				await page.click("summary:has-text('changed the visibility of acme/shop to public')");
 				assert.match(await words(page, "tbody details[open]"), /Visibility\s+private → public[^]*package\.visibility_set/);
 			},
-			{login: admin},
+			{login: admin, refused: response => response.status() === 404},
 		);
 	},
 });

@@ -154,7 +154,7 @@ await tests({
 				await settled(page);
 				assert.match(await words(page), /docker pull .*plain:v1/);
 			},
-			{login},
+			{login, refused: response => response.status() === 404},
 		);
 	},
 });
