@@ -104,8 +104,7 @@ export async function drawPage(content) {
 const isInUse = () => document.querySelector("dialog[open], button[aria-busy]") !== null;
 const errorsShown = () => [...currentMain().querySelectorAll(".wrong")].map(one => one.textContent);
 
-/** Draws the page again, as soon as no dialog is open and no action is running. api() calls this after each change. */
-export async function redraw() {
+async function redrawWhenIdle() {
 	const change = ++changes,
 		errors = errorsShown();
 	if (draw === null) return;
@@ -122,6 +121,14 @@ export async function redraw() {
 	replaceInPlace(currentMain(), fresh);
 	if (error) showToast(error);
 	[drawnChanges, drawnText, polls] = [change, text, 0];
+}
+
+/**
+ * Draws the page again, as soon as no dialog is open and no action is running. api() calls this after each change.
+ * It returns no promise, because an action that awaited it would never end.
+ */
+export function redraw() {
+	redrawWhenIdle();
 }
 
 async function poll() {
