@@ -69,7 +69,8 @@ def test_an_index_stands_for_its_untagged_images(org):
     assert first == {"package": f"{org.login}/team/app", "version_id": version["id"], "digest": digest_of(index),
                      "html_url": version["html_url"], "tags": ["1.4"], "platforms": ["linux/amd64", "linux/s390x"],
                      "component_count": 2, "last_pulled_at": None, "running": ["production"],
-                     "status": [{"state": "held", "reason": "production", "scope": None, "until": None, "digest": None}]}
+                     "status": [{"state": "held", "reason": "production", "scope": None, "until": None,
+                                 "digest": None}]}
     assert (second["tags"], second["running"]) == (["part"], [])
 
 
