@@ -253,7 +253,7 @@ def test_only_active_members_sign_in(cluster, connected):
 
 
 def test_sign_in_shows_what_github_said(cluster, connected):
-    """For the responses, see github/docs, rate-limits-for-the-rest-api.md and the pages on IP allow lists."""
+    """For rate limits, see github/docs, rate-limits-for-the-rest-api. The text about the allow list is made up."""
     def respond(part, message):
         connected.odd = lambda path, _query: (403, {"message": message}) if part in path else None
 
@@ -289,7 +289,7 @@ def test_sign_in_ends_at_the_renewal_limit(cluster, connected, admin):
 
 
 def test_enterprise_has_its_own_issuer(cluster, connected, admin):
-    """See github/docs, actions/reference/security/oidc.md."""
+    """See github/docs, actions/reference/security/oidc."""
     issuer, audience = f"{connected.url}/_services/token/acme-inc", urlsplit(cluster.url()).netloc
     with contextlib.closing(Issuer([Key("ES256", "key")])) as keys:
         token = keys.token(iss=issuer, aud=audience, repository=f"{connected.name}/app", repository_id="7",

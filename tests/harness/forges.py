@@ -94,7 +94,7 @@ class GitHub(Forge):
         self.owners, self.members, self.teams, self.repositories = [], [], {}, {}
 
     def team(self, slug, parent=None, **members):
-        """An enterprise team's slug begins with ent: (github/docs, teams-in-an-enterprise.md)."""
+        """An enterprise team's slug begins with ent: (github/docs, teams-in-an-enterprise)."""
         self.teams[slug] = {"name": slug.title(), "id": self.id_of(f"team {slug}"), "parent": parent,
                             "members": {login.replace("_", "-"): role for login, role in members.items()}}
 
@@ -106,7 +106,7 @@ class GitHub(Forge):
                 **self.extra.get(login, {})}
 
     def suspend_managed_user(self, login):
-        """The membership stays, under a hashed name (github/docs, deprovisioning-and-reinstating-users.md)."""
+        """The membership stays, under a hashed name (github/docs, deprovisioning-and-reinstating-users)."""
         hashed = f"{hashlib.sha256(login.encode()).hexdigest()[:30]}_corp"
         self.ids[hashed] = self.id_of(login)
         self.members[self.members.index(login)] = hashed

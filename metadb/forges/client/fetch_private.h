@@ -21,8 +21,8 @@ struct response {
 	bool spent;   /* no requests remain until then */
 	bool partial; /* results that need SSO authorization were omitted */
 	bool has_scopes, repo_scope;
-	bool limited; /* it is a rate limit error */
-	long status;  /* 0: no response */
+	bool limited;	   /* it is a rate limit error */
+	long status;	   /* 0: no response */
 	char message[320]; /* fetch_message() */
 };
 
