@@ -81,7 +81,8 @@ function controlAt(form, path) {
 function textAtField({code, message, text}) {
 	const general = t.fieldErrors[code] ?? t.fieldErrors.invalid;
 	if (code === "local") return message ?? "";
-	return text ?? (message && code !== "missing_field" ? t.fieldDetail(general.slice(0, -1), message) : general);
+	const why = message?.replace(/\b[a-z_]+\[(\d+)\](?= )/g, (_, index) => `item ${Number(index) + 1}`);
+	return text ?? (why && code !== "missing_field" ? t.fieldDetail(general.slice(0, -1), why) : general);
 }
 
 /** The text of an error that no field shows. It says in words where the error is. @param {FieldError} error */

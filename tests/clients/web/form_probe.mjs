@@ -13,7 +13,7 @@ export function installProbe() {
 	const ENGLISH = /\b(must|is not|cannot|was not|does not)\b/;
 	const MESSAGES = ".wrong, [role=alert], .live, .note.warning, .note.danger";
 	const FIELDS = ":is(input, textarea):read-write";
-	const WRONG = ["/Wrong value?", "..", "支付/*", "-1", "x".repeat(300), "{", "a, b%"];
+	const WRONG = ["/Wrong value?", "..", "支付/*", "-1", "x".repeat(300), "[", "a, b%"];
 	const READS = /^(effect\/|dry-run|markdown)|\/(preview|check|two-factor-secret)\b|dry_run(=|":)true/;
 	// These have no dry run, and what they create disturbs nothing.
 	const HARMLESS = /^POST (session$|.*(tokens|invitations|scanners|device-login)$)/;
@@ -143,7 +143,9 @@ export function installProbe() {
 		const dialog = topDialog(), good = new Map(), steps = seen.size;
 		const isOpen = () => form.isConnected && dialog?.open !== false;
 		const goodValue = control => good.get(control) ?? "";
+		let chosen = [];
 		const learn = () => {
+			chosen = all("[type=radio]:checked", form);
 			const fresh = fieldsOf(form).filter(one => !good.has(one));
 			for (const one of fresh)
 				good.set(one, isForeign(one.value) ? location.origin : one.value || (one.required ? plausible(one) : ""));
@@ -151,6 +153,9 @@ export function installProbe() {
 		};
 		const submit = async (label, valueOf, options) => {
 			if (!isOpen() || !isNew(`${title}, ${label}`)) return;
+			// Typing may have selected a radio button, whose error would hide those of later steps.
+			for (const control of fieldsOf(form)) type(control, goodValue(control));
+			for (const radio of chosen) radio.click();
 			for (const control of fieldsOf(form)) type(control, valueOf(control));
 			await idle();
 			const button = form.querySelector("[type=submit]") ?? undefined;
@@ -169,7 +174,8 @@ export function installProbe() {
 		if (fields.length > 0) {
 			await submit("empty", () => "", {mustFail});
 			await submit("spaces", () => "   ", {mustFail});
-			const padded = one => (one.matches("[type=password], [data-verbatim]") ? goodValue(one) : `   ${goodValue(one)}   `);
+			const padded = one =>
+				goodValue(one) && (one.matches("[type=password], [data-verbatim]") ? goodValue(one) : `   ${goodValue(one)}   `);
 			await submit("padded", padded, {cut: true});
 			await submitWrong(fields);
 		}
