@@ -6,10 +6,11 @@ import pytest
 import requests
 
 from harness import slapd
-from harness.issuer import Issuer, Key
+from harness.issuer import Key
 from harness.passwords import set_password
 from harness.people import OWNER_SCOPES, Person
 from harness.provider import Browser
+from harness.provider import Provider
 from harness.registry import ok
 from harness.run import wait_for
 
@@ -51,7 +52,7 @@ def test_accounts_repositories_webhooks_and_ci_are_managed(web_program, cluster)
     ok(owner.ask("POST", "orgs/globex/repos", {"name": "api"}), 201)
     ok(owner.ask("POST", "orgs/globex/teams", {"name": "ops"}), 201)
     ok(owner.ask("POST", "orgs/globex/robots", {"name": "cluster"}), 201)
-    issuer = Issuer([Key("ES256", "ci")])
+    issuer = Provider([Key("ES256", "ci")])
 
     def exchange(**claims):
         audience = urllib.parse.urlsplit(cluster.env["PACKHOUSE_URL"]).netloc
