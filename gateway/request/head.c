@@ -74,8 +74,8 @@ bool api_head_same(struct request *rq, const char *text, size_t len)
 	digest_text(&digest, tag);
 	reply_header(rq, "ETag", "W/\"%s\"", tag);
 	/*
-	 * Rights are checked at each request, so caches must revalidate. Browsers skip that after
-	 * Back, so they may store nothing.
+	 * Rights are checked at each request, so caches must revalidate. Browsers skip that
+	 * after Back, so they must store nothing.
 	 */
 	if (request_header(rq, "Authorization") != NULL)
 		reply_allow_caching(rq, CACHING_PRIVATE);
