@@ -8,8 +8,6 @@ from harness.reports import Organization
 from harness.run import wait_for
 from harness.scanner import Scanner, component, finding
 
-pytestmark = pytest.mark.large
-
 REASON = "恶意 – <b>malware</b>"
 EXPECTED = {"blocked": ["blocked"], "refused": ["refused"], "exempt": ["exempted"], "excepted": ["exempted"],
             "held": ["held"], "mixed": ["refused", "partly_scanned"], "good": []}

@@ -66,6 +66,14 @@ async function liftAndBlock(page) {
 	await page.waitForSelector("td button:text-is('Lift')");
 }
 
+async function exceptOnPlatform(page) {
+	await visit(page, `${versionPage("mixed")}?tab=vulnerabilities&platform=linux/amd64`, /CVE-2030-1/, "#verdict");
+	await page.click("tbody >> text=Add an exception");
+	await page.fill("#exception-reason", "unused");
+	await submitDialog(page);
+	await page.waitForSelector("#verdict:has-text('CVE-2030-1')", {state: "detached"});
+}
+
 async function waiting(page) {
 	await visit(page, `/${cache}`, /2 images are waiting in the cache[^]*latest\s+Update waiting/);
 	await visit(page, await page.getAttribute(".attention a:has-text('waiting')", "href"),
@@ -82,5 +90,6 @@ const forAdmin = {"an admin of a package learns whom to ask": () => open(askOwne
 await tests(cache ? forCache : admin ? forAdmin : {
 	"lists, histories and pull commands show the status": () => open(lists, {login}),
 	"a version explains exceptions and failed platforms": () => open(reports, {login}),
+	"an exception on a platform's report changes the verdict of the index": () => open(exceptOnPlatform, {login}),
 	"a block is lifted and added on the version's page": () => open(liftAndBlock, {login}),
 });
