@@ -92,7 +92,7 @@ export function tagChips(tags, href, {most = 5, complete = true} = {}) {
 	const tagChip = (/** @type {string} */ tag, /** @type {number} */ at) => {
 		const short = tag.replace(/([\da-f]{12})[\da-f]{20,}/, "$1…"),
 			element = chip(short, href && `${href}?tag=${tag}`, at === 0 ? "name tag" : "tag");
-		return short === tag ? element : Object.assign(element, {title: tag});
+		return Object.assign(element, {title: tag}); // a narrow column also shortens it
 	};
 	return el(
 		"span",

@@ -158,8 +158,8 @@ BEGIN
 		answers, service, language, origin;
 END $$;
 
--- Moves the previous attempt of a message to hook_attempt, and returns the ID for the new one. A webhook keeps 1,000 such
--- attempts, with shortened responses.
+-- Moves the previous attempt of a message to hook_attempt, and returns the ID for the new one. A webhook keeps 1,000
+-- such attempts, with shortened responses.
 CREATE OR REPLACE FUNCTION hook_archive_attempt(d hook_delivery) RETURNS bigint LANGUAGE plpgsql AS $$
 BEGIN
 	INSERT INTO hook_attempt (hook_id, id, delivery_id, tries, sent_at, duration_ms, status, answer_headers, answer)
