@@ -9,8 +9,7 @@ from harness import slapd
 from harness.issuer import Key
 from harness.passwords import set_password
 from harness.people import OWNER_SCOPES, Person
-from harness.provider import Browser
-from harness.provider import Provider
+from harness.provider import Browser, Provider
 from harness.registry import ok
 from harness.run import wait_for
 
