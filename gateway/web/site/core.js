@@ -483,7 +483,7 @@ export async function loadInto(place, load) {
 				el("p", null, failed.message),
 				failed.signOn
 					? el("a", {class: "button main", href: signOnAddress(failed.signOn)}, t.signIn)
-					: el("button", {type: "button", click: () => loadInto(place, load)}, t.tryAgain),
+					: el("button", {type: "button", click: () => (place.querySelector("[data-kept]") ? redraw() : loadInto(place, load))}, t.tryAgain),
 			),
 		);
 	}

@@ -39,8 +39,9 @@ await tests({
 			const secret = await page.inputValue(".secret");
 			await page.route("**/robots/ci?*", route => route.abort(), {times: 1});
 			await Promise.all([redrawn(page), role.selectOption("admin")]);
+			await page.click("text=Try again");
+			await settled(page);
 			assert.equal(await page.inputValue(".secret"), secret, "a failed redraw lost the secret");
-			await go(page, `${SETTINGS}/robots`);
 		}),
 
 	"text typed into another form stays": () =>
