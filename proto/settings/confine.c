@@ -93,8 +93,8 @@ static void add_links(struct arena *a, const char *directory, const char **out)
 
 static bool can_create_file(struct arena *a, const char *directory)
 {
-	char *path = arena_printf(a, "%s/.write-test-XXXXXX", directory);
-	int fd = mkostemp(path, O_CLOEXEC);
+	const char *path = arena_printf(a, "%s/.write-test", directory);
+	int fd = open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 
 	if (fd >= 0) {
 		close(fd);
