@@ -23,8 +23,10 @@ let drawnText = "", // without what the user has opened since
 
 /** @type {WeakMap<Element, () => boolean>} */
 const kept = new WeakMap();
-/** @type {WeakSet<Element>} the controls that the user has edited since their form was last submitted */
+/** @type {WeakSet<Element>} the controls with text that the user has not saved */
 const edited = new WeakSet();
+/** @type {Set<Element>} the controls whose text the next change saves */
+let submitted = new Set();
 
 /**
  * While `test` holds, a redraw keeps this element instead of the new one with its id. This is for what the API cannot
@@ -108,6 +110,7 @@ async function redrawWhenIdle() {
 	const change = ++changes,
 		errors = errorsShown();
 	if (draw === null) return;
+	for (const control of submitted) edited.delete(control);
 	leaving = false;
 	currentMain().setAttribute("aria-busy", "true");
 	await pause(0);
@@ -158,8 +161,11 @@ export function redrawSoon(times = 0) {
 	if (timer === 0 && polls < POLLS) timer = Number(setTimeout(poll, Math.min(POLL_MS + polls * 250, POLL_MS_MAX)));
 }
 
-document.addEventListener("input", (/** @type {any} */ {target}) => target.form && edited.add(target));
-document.addEventListener("submit", (/** @type {any} */ {target}) => [...target.elements].forEach(one => edited.delete(one)), true);
+document.addEventListener("input", (/** @type {any} */ {target}) => {
+	if (target.form) edited.add(target);
+	submitted.delete(target);
+});
+document.addEventListener("submit", (/** @type {any} */ {target}) => (submitted = new Set(target.elements)), true);
 document.addEventListener("visibilitychange", () => {
 	if (polls < POLLS) return;
 	polls = 0;
