@@ -125,7 +125,7 @@ function row(session) {
 				whileBusy(end, async () => {
 					await api(`user/sessions/${session.id}`, {method: "DELETE"});
 					showToast(s.ended);
-				}).catch(error => showToast(error.message)),
+				}),
 		},
 		s.end,
 	);

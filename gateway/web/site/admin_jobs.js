@@ -1,6 +1,6 @@
 // /admin/jobs: starts a consistency check or a forge sync, and lists the keeper's background jobs.
 import {admin, adminPage} from "./admin";
-import {ago, badge, card, count, el, manualLink, notice, redraw, redrawSoon, showToast, t, table, whileBusy} from "./core.js";
+import {ago, badge, card, count, el, manualLink, notice, redraw, redrawSoon, t, table, whileBusy} from "./core.js";
 import {texts} from "../text/admin_jobs";
 
 const BACKLOG_MAX = 10000;
@@ -49,7 +49,7 @@ async function operationCard(kind, actions) {
 	const buttons = actions.map(([label, body]) => {
 		const start = () => admin(path, {method: "POST", body}).then(() => void redraw());
 		const button = el("button", {type: "button"}, label);
-		button.addEventListener("click", () => whileBusy(button, start).catch(error => showToast(error.message)));
+		button.addEventListener("click", () => whileBusy(button, start));
 		return button;
 	});
 	/** @type {Api.Operation[]} */

@@ -1,5 +1,5 @@
 // The audit log table with search and export, shared by the organization and administration pages.
-import {accountAddress, ago, api, choice, el, filterIsPending, icon, list, pager, showToast, size, spellDuration, table, whileBusy} from "./core.js";
+import {accountAddress, ago, api, choice, el, filterIsPending, icon, list, pager, size, spellDuration, table, whileBusy} from "./core.js";
 import {log} from "../text/audit";
 
 const asked = new URLSearchParams(location.search);
@@ -191,7 +191,7 @@ export async function auditLog(path) {
 	}
 	const all = el(
 		"button",
-		{type: "button", click: () => filterIsPending() || whileBusy(all, () => download(path, phrase)).catch(error => showToast(error.message))},
+		{type: "button", click: () => filterIsPending() || whileBusy(all, () => download(path, phrase))},
 		icon("down"),
 		phrase === "" ? log.download : log.downloadFound,
 	);

@@ -223,7 +223,7 @@ export async function blockList(scope) {
 	const address = (/** @type {number} */ page) => `?${new URLSearchParams({...Object.fromEntries(query), page: `${page}`})}`;
 	/** @param {string} label @param {() => Promise<any>} work @param {string} [style] */
 	const button = (label, work, style) =>
-		el("button", {type: "button", class: style, click: () => work().catch(error => showToast(error.message))}, label);
+		el("button", {type: "button", class: style, click: work}, label);
 	const show = async (/** @type {string} */ digest) =>
 		showInfo(texts.affected, previewContent(await loadPreview(scope, [digest], showToast)));
 	return (/** @type {boolean} */ mayChange) => {

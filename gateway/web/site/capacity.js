@@ -132,7 +132,7 @@ export function storageSection(storage, {problems}) {
 			capacityTile(storage, points),
 			replicaTile(storage, new Set(problems.map(problem => problem.code))),
 		),
-		el("p", null, unlessAuditor(el("button", {type: "button", click: () => reclaim().catch(error => showToast(error.message))}, texts.reclaim))),
+		el("p", null, unlessAuditor(el("button", {type: "button", click: reclaim}, texts.reclaim))),
 		accountBars(storage.accounts),
 	);
 }

@@ -277,7 +277,7 @@ function hookDetails(place, hook, told, mayChange, call) {
 		"button",
 		{
 			type: "button",
-			click: () => whileBusy(ping, () => call(`${own}/pings`, {method: "POST"})).catch(error => showToast(error.message)),
+			click: () => whileBusy(ping, () => call(`${own}/pings`, {method: "POST"})),
 		},
 		texts.ping,
 	);

@@ -3,7 +3,7 @@ import {a, admin, adminPage, auditorDetails, changeMenu, openedBy, unlessAuditor
 import {setUpCi} from "./ci";
 import {
 	api, ApiError, changeDialog, choice, command, el, formatDuration, normalizeDuration, nullIfNotFound, sendChange,
-	showDialog, showToast, splitList, table,
+	showDialog, splitList, table,
 } from "./core.js";
 import {allPages} from "./paging";
 import {i} from "../text/issuers";
@@ -270,7 +270,7 @@ function menu(issuer, signsIn) {
 	/** @type {[string, () => any][]} */
 	const choices = [
 		[i.editIssuer, () => edit(issuer)],
-		[signsIn ? i.editSignIn : i.addSignIn, () => editSignIn(issuer).catch(error => showToast(error.message))],
+		[signsIn ? i.editSignIn : i.addSignIn, () => editSignIn(issuer)],
 		issuer.enabled
 			? [i.disable, sure(i.disable, i.disableWhy, {method: "PATCH", body: {enabled: false}}, true)]
 			: [i.enable, sure(i.enable, i.enableWhy, {method: "PATCH", body: {enabled: true}}, false)],

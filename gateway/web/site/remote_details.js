@@ -40,7 +40,7 @@ const TONES = {done: "good", failing: "danger"};
 
 /** @param {string} text @param {() => Promise<any>} work */
 function button(text, work) {
-	const made = el("button", {type: "button", click: () => whileBusy(made, work).catch(error => showToast(error.message))}, text);
+	const made = el("button", {type: "button", click: () => whileBusy(made, work)}, text);
 	return made;
 }
 

@@ -1,6 +1,6 @@
 // /organizations/ORG/settings/remotes and /settings/remotes: an account's cache or replication rules. `remote` in the
 // URL selects one of them, and `user` lets a site admin open those of another user.
-import {accountHeader, api, command, el, icon, page, redirectTo, session, showInfo, showToast, signInAddress, t, whileBusy} from "./core.js";
+import {accountHeader, api, command, el, icon, page, redirectTo, session, showInfo, signInAddress, t, whileBusy} from "./core.js";
 import {loadOrganization, org, organizationPage} from "./organization";
 import {remoteTable} from "./remote";
 import {ownerOnlyNotice, remoteDetails} from "./remote_details";
@@ -45,7 +45,7 @@ async function add(mode, remotes) {
 /** @param {Api.Remote[]} remotes @param {boolean} owner */
 function addButtons(remotes, owner) {
 	const buttons = /** @type {const} */ (["cache", "pull", "push"]).map(mode => {
-		const click = () => whileBusy(button, () => add(mode, remotes)).catch(error => showToast(error.message));
+		const click = () => whileBusy(button, () => add(mode, remotes));
 		const button = el("button", {type: "button", click, disabled: mode === "push" && !owner}, texts.add[mode]);
 		return button;
 	});

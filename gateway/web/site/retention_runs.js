@@ -69,7 +69,7 @@ async function runNow(path) {
 
 /** @param {string} label @param {() => Promise<void>} work */
 function actionButton(label, work) {
-	const click = () => whileBusy(button, work).catch(error => showToast(error.message));
+	const click = () => whileBusy(button, work);
 	const button = el("button", {type: "button", click}, label);
 	return button;
 }

@@ -70,7 +70,7 @@ export const saved = () => showToast(t.saved);
 export function button(text, work, attributes = {}) {
 	const made = el(
 		"button",
-		{type: "button", click: () => whileBusy(made, work).catch(error => showToast(error.message)), ...attributes},
+		{type: "button", click: () => whileBusy(made, work), ...attributes},
 		text,
 	);
 	return made;

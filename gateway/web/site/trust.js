@@ -172,7 +172,7 @@ export async function trustReport(here, version, state, {tab, image, changed}) {
 
 	/** @param {string} label @param {() => Promise<any>} work @param {Record<string, any>} [attributes] */
 	const action = (label, work, attributes) => {
-		const click = () => whileBusy(button, work).catch(error => showToast(error.message));
+		const click = () => whileBusy(button, work);
 		const button = el("button", {type: "button", click, ...attributes}, label);
 		return button;
 	};

@@ -95,7 +95,7 @@ export async function twoFactorCard(login) {
 			await askAndSend(title, content, path, {method});
 		};
 		const button = (/** @type {string} */ title, /** @type {string} */ method, path = PATH) =>
-			el("button", {type: "button", click: () => change(title, method, path).catch(error => showToast(error.message))}, title);
+			el("button", {type: "button", click: () => change(title, method, path)}, title);
 		return [
 			enabled && el("p", null, badge(texts.on, "good", "shield"), " ", texts.left(left)),
 			el("div", {class: "tools"},

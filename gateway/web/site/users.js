@@ -36,8 +36,7 @@ function newUser() {
 			}),
 		{errors: {"login.already_exists": t.nameTaken, login: t.loginRule, "email.already_exists": u.emailTaken}},
 	)
-		.then(async ({data}) => ((await session).sign_in.password ? showLink(data.login) : undefined))
-		.catch(error => showToast(error.message));
+		.then(async ({data}) => ((await session).sign_in.password ? showLink(data.login) : undefined));
 }
 
 /** @param {string} login */

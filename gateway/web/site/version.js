@@ -17,7 +17,6 @@ import {
 	page,
 	showDialog,
 	showInfo,
-	showToast,
 	size,
 	t,
 	tabs,
@@ -350,7 +349,7 @@ function statusOf(version, state) {
 function deleteButton(version) {
 	const ask = async () =>
 		(await import("./deletion.js")).deletion(path, [version], () => false, () => location.assign(below("versions")));
-	const click = () => whileBusy(button, ask).catch(error => showToast(error.message));
+	const click = () => whileBusy(button, ask);
 	const button = el("button", {type: "button", class: "danger", click}, t.deleteChosen(0));
 	return button;
 }

@@ -158,7 +158,7 @@ let purges = false; // may the viewer delete for good, as owners may?
 /** @param {"restore" | "purge"} verb @param {string} label @param {() => Api.DeletedImageQuery} query */
 function deletedButton(verb, label, query) {
 	const open = async () => (await deleting()).restoreOrPurge(path, verb, query(), name);
-	const click = () => whileBusy(button, open).catch(error => showToast(error.message));
+	const click = () => whileBusy(button, open);
 	const button = el("button", {type: "button", class: verb === "purge" && "danger", click}, label);
 	return button;
 }
@@ -198,7 +198,7 @@ function lastCell(version) {
 	if (view !== "deleted") return copyButton(`${location.host}/${full}@${version.name}`, t.copyByDigest);
 	const button = el(
 		"button",
-		{type: "button", click: () => whileBusy(button, () => restore(version)).catch(error => showToast(error.message))},
+		{type: "button", click: () => whileBusy(button, () => restore(version))},
 		t.restore,
 	);
 	if (version.deferred) {
@@ -285,9 +285,7 @@ function versionTable(versions, deletes) {
 			type: "button",
 			class: "danger",
 			click: () =>
-				whileBusy(button, async () => (await deleting()).deletion(path, chosen(), matches)).catch(error =>
-					showToast(error.message),
-				),
+				whileBusy(button, async () => (await deleting()).deletion(path, chosen(), matches)),
 		},
 		t.deleteChosen(0),
 	);
