@@ -12,13 +12,15 @@ const COLUMNS = {
 	reasons: (/** @type {Api.EffectiveAccess} */ one) => one.reasons.map(r => `${r.role}: ${r.text}`).join(" | "),
 	...columnsOf(["last_sign_in_at", "last_token_use_at", "issuers"], one => one.activity),
 	...columnsOf(["creator"]),
+	activity_hidden: (/** @type {Api.EffectiveAccess} */ one) => one.type === "user" && one.activity === null,
 };
 
 /** @param {Api.EffectiveAccess} entry */
 function row({owner, package: name, pattern, type, name: holder, explanation, reasons, activity}) {
 	const note = (/** @type {any} */ text) => el("div", {class: "quiet"}, text);
 	const time = (/** @type {string} */ label, /** @type {string | null | undefined} */ at) =>
-		el("td", {class: "time", "data-label": at && label}, at && ago(at, "short"));
+		el("td", {class: "time", "data-label": at && label},
+			at ? ago(at, "short") : activity === null && type === "user" && el("span", {class: "quiet"}, texts.hidden));
 	const others = reasons.map(one => `${one.role}: ${one.text}`).filter(text => !explanation.startsWith(text));
 	const href = `/users/${owner}/packages/container/package/${encodeURIComponent(name ?? "")}`;
 	return el(

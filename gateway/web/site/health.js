@@ -112,7 +112,7 @@ function modeRow(name, message) {
 			],
 			words.begin,
 			() => set({enabled: true, [`${name.replace("-", "_")}_mode_message`]: field.value.trim()}),
-		);
+		).then(() => scrollTo(0, 0)); // where the banner and the switches then are
 	const end = () =>
 		showDialog(words.endQuestion, el("p", null, h.endWhy), h.end, () => set({enabled: false}));
 	return el(

@@ -60,6 +60,7 @@ export function tagHistory(path, tag, current, mayMove, mayCompare) {
 				mayMove &&
 					change === "set" &&
 					digest !== current &&
+					!all[at].status?.some(one => one.state === "deleted") &&
 					el("button", {type: "button", click: () => rollBack(path, tag, current, all[at])}, texts.rollBack),
 			),
 		);

@@ -273,6 +273,7 @@ function logFilters() {
  */
 function hookDetails(place, hook, told, mayChange, call) {
 	const own = `${place}/hooks/${hook.id}`;
+	redrawSoon(); // events can arrive at any time
 	const ping = el(
 		"button",
 		{

@@ -8,6 +8,7 @@ import {
 	dangerZone,
 	el,
 	field,
+	fill,
 	icon,
 	manualLink,
 	notice,
@@ -118,9 +119,11 @@ function names() {
 			value: name,
 			spellcheck: "false",
 		});
+		const result = el("code", null, full);
+		input.addEventListener("input", () => fill(result, `${owner}/${input.value.trim()}`));
 		changeDialog(
 			s.name,
-			field(s.newName, input, s.renameWhy),
+			field(s.newName, input, el("p", {class: "hint"}, s.fullName, result), s.renameWhy),
 			s.renameIt,
 			() => ({method: "POST", path: `${path}/rename`, body: {name: input.value.trim()}}),
 			{errors: {"name.already_exists": t.nameTaken, "name.invalid": s.nameRule}},

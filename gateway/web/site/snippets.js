@@ -3,6 +3,7 @@ import {card, command, el, t} from "./core.js";
 import {
 	chosenClient, clientChoice, clientSetup, codeBlock, commandLine, loginSteps, pullCommand, registry, tokenLink,
 } from "./commands";
+import {releaseTag} from "./listing";
 import {snippets} from "../text/snippets";
 
 const SECRET = "packhouse-pull";
@@ -39,9 +40,11 @@ export function useImageCard(full, tag, digest, restricted, login = "USERNAME", 
 	const label = full.replace(/.*\//, "").replace(/[._]+/g, "-").slice(0, 63).replace(/-+$/, "");
 	const name = /^(\d|(y|n|yes|no|on|off|true|false|null)$)/.test(label) ? `"${label}"` : label;
 	const secret = `kubectl create secret docker-registry ${SECRET} --docker-server=${registry} --docker-username=${login} --docker-password="$TOKEN"`;
-	const use = (/** @type {HTMLElement} */ snippet) => el("div", {class: "pull"}, snippet);
-	/** @param {string} client @param {HTMLElement} [snippet] */
-	const steps = (client, snippet = command(pullCommand(client, image))) => [
+	const use = (/** @type {import("./core.js").Child} */ snippet) => el("div", {class: "pull"}, snippet);
+	const pull = (/** @type {string} */ client) =>
+		[!releaseTag([tag]) && command(pullCommand(client, `${repository}@${digest}`)), command(pullCommand(client, image))];
+	/** @param {string} client @param {import("./core.js").Child} [snippet] */
+	const steps = (client, snippet = pull(client)) => [
 		use(snippet),
 		clientSetup(client),
 		restricted &&

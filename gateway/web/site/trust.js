@@ -189,6 +189,7 @@ export async function trustReport(here, version, state, {tab, image, changed}) {
 	};
 
 	const excepts = role === "admin" && policy.state !== "none";
+	const exempted = version.status?.some(one => one.state === "exempted" && one.digest !== null);
 	const rescans = ["write", "admin"].includes(role) && ["done", "failed"].includes(scan.state);
 	const sbom = scan.state === "done" && image && `/api/v3/${here.path}/versions/${image.id}/sbom`;
 	const actions = [
@@ -216,5 +217,5 @@ export async function trustReport(here, version, state, {tab, image, changed}) {
 			part(scan.state === "done" && findings(path, version.kind === "index", excepts ? vulnerability => exceptionButton({vulnerability}) : null, scan)),
 		],
 	};
-	return {verdict: verdict(policy, here, [allowed, excepts && exceptionButton({digest: version.name}), policyLink]), content: content[tab]?.() ?? [part(facts)]};
+	return {verdict: verdict(policy, here, [allowed, excepts && (!exempted || policy.state === "refused") && exceptionButton({digest: version.name}), policyLink]), content: content[tab]?.() ?? [part(facts)]};
 }

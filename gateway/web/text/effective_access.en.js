@@ -5,6 +5,7 @@ export const texts = {
 	filter: "Filter",
 	who: "Who",
 	why: "Role and reason",
+	hidden: "Hidden from you",
 	lastSignIn: "Last sign-in",
 	lastTokenUse: "Last token use",
 	types: {

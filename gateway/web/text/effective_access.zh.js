@@ -5,6 +5,7 @@ export const texts = {
 	filter: "筛选",
 	who: "访问者",
 	why: "角色和原因",
+	hidden: "对您不可见",
 	lastSignIn: "上次登录",
 	lastTokenUse: "上次使用令牌",
 	types: {

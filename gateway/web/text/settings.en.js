@@ -51,6 +51,7 @@ export const s = {
 	renameIt: "Rename",
 	renameWhy: "The old name becomes an alias, which does not accept pushes.",
 	newName: "New name",
+	fullName: "The package will be named ",
 	former: "Aliases (previous names of this package)",
 	end: (/** @type {string} */ name) => `Remove alias ${name}`,
 	endWhy: "The name becomes available for another package.",

@@ -51,6 +51,7 @@ export const s = {
 	renameIt: "重命名",
 	renameWhy: "旧名称将成为别名，不能向其推送。",
 	newName: "新名称",
+	fullName: "软件包的完整名称将是 ",
 	former: "仍指向此处的旧名称",
 	end: (/** @type {string} */ name) => `停用 ${name}`,
 	endWhy: "该名称可以由其他软件包使用。",

@@ -1,6 +1,6 @@
 // Maintenance mode, and pages that depend on the viewer's account. `given.step` selects the scenario.
 import assert from "node:assert/strict";
-import {given, go, layoutFaults, open, PASSWORD, review, settled, tests, words} from "./client.mjs";
+import {given, go, layoutFaults, open, PASSWORD, reloadUntil, review, settled, tests, words} from "./client.mjs";
 
 const {step, org, login} = given;
 
@@ -13,8 +13,7 @@ async function submitPassword(page, name) {
 async function endMaintenance(page) {
 	await go(page, "/docs/");
 	assert.match(await words(page, ".notice"), /down for maintenance/);
-	await go(page, "/");
-	assert.match(await words(page), /down for maintenance\s+Back at <b>noon/);
+	await reloadUntil(page, "/", /down for maintenance\s+Back at <b>noon/); // each worker learns of the mode by itself
 	assert.deepEqual(await layoutFaults(page), []);
 	await page.click("main a[href='/admin']");
 	await page.waitForURL("**/login?*");

@@ -21,13 +21,13 @@ async function lists(page) {
 	assert.deepEqual(await layoutFaults(page), []);
 	await visit(page, `${PACKAGES}/package/blocked`, new RegExp(`Use this image[^]*is blocked[^]*${reason}[^]*docker pull`));
 	await visit(page, `${PACKAGES}/blocked/versions?tag=latest#history`, /Blocked[^]*Deleted/, ".history");
-	await page.click("text=Roll back");
-	assert.match(await words(page, "dialog .note"), /was deleted/);
+	assert.equal(await page.locator("text=Roll back").count(), 0);
+	await visit(page, `${PACKAGES}/package/good`, /docker pull \S+@sha256:\w+\s+docker pull \S+:latest/);
 }
 
 async function reports(page) {
 	await visit(page, versionPage("exempt"), /has an exception[^]*Reason: vendor image\s+Change the policy/);
-	assert.doesNotMatch(await words(page, ".version-title"), /Passed/);
+	assert.doesNotMatch(await words(page), /Passed|Exempt this version/);
 	await visit(page, versionPage("excepted"), /Exempted$/m, ".version-title");
 	await visit(page, `${versionPage("mixed")}?tab=vulnerabilities`, /linux\/arm64\s+Scan failed\s+linux\/amd64\s+1 critical/, "#trust");
 	await visit(page, `${await page.$eval("#trust dt a", link => link.pathname)}?tab=attachments`, /Attachments of the index/);
