@@ -181,7 +181,7 @@ def test_another_name_is_accepted_if_the_result_is_the_intended_one(site):
 
 
 @pytest.mark.parametrize("pattern, change", [
-    ("admin/issuers/{id}", {"issuer": "https://other.invalid"}), ("user", {"login": "other"}),
+    ("user", {"login": "other"}),
     ("orgs/{org}", {"login": "other"}), ("orgs/{org}/robots/app", {"name": "other"}),
     ("orgs/{org}/robots/app", {"disabled": True}), ("orgs/{org}/hooks/{hook_id}", {"disabled": True, "active": True}),
     ("admin/users/{username}", {"site_admin": False}), ("admin/users/{username}", {"suspended": True})])

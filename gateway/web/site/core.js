@@ -194,7 +194,7 @@ export async function errorFromResponse(answer, body) {
 	for (const one of errors) one.text = await translate(one);
 	const details = errors.filter(one => one.field && one.code !== "custom").map(textWithPlace).join(" ");
 	const wait = Number(answer.headers.get("Retry-After"));
-	const text = details || (await translate(body)) || body?.message || t.badResponse(answer.status);
+	const text = (answer.status === 422 && details) || (await translate(body)) || body?.message || t.badResponse(answer.status);
 	const error = new ApiError(
 		answer.status === 429 && wait > 0 ? text.replace(/[^。]$/, "$&. ") + t.retryIn(Math.ceil(wait / 60)) : text,
 		answer.status,

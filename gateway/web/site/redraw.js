@@ -7,6 +7,7 @@ const POLL_MS_MAX = 5000;
 const POLLS = 120; // of an unchanged page, so that an open tab does not keep an idle session alive
 const PARTS_MS = 1000; // how long a redraw waits for the parts that load themselves
 const BLOCKED_MS = 30;
+const LEAVING_MS = 10000; // a page that still exists then has not been left after all
 
 const currentMain = () => /** @type {HTMLElement} */ (document.querySelector("main"));
 const pause = (/** @type {number} */ ms) => new Promise(resolve => setTimeout(resolve, ms));
@@ -115,7 +116,8 @@ async function redrawWhenIdle() {
 	currentMain().setAttribute("aria-busy", "true");
 	await pause(0);
 	while (change === changes && isInUse()) await pause(BLOCKED_MS);
-	if (change !== changes || leaving) return;
+	if (leaving) await pause(LEAVING_MS);
+	if (change !== changes) return;
 	reloadSession();
 	const {fresh, text} = await drawOffScreen();
 	if (change !== changes) return;

@@ -5,7 +5,7 @@ const READS = /\/api\/v3\/(effect|dry-runs?|markdown|session)\b|\/preview$|dry_r
 // Messages, selections, results of tests, secrets that are shown once, drafts, and times that advance by themselves.
 const TRANSIENT = ".wrong, .selection, [aria-live], [data-kept], #matches, #secrets, datalist, time";
 
-/** The page's text and its choices, and the ids of the parts that it has kept from an earlier drawing. */
+/** The page's text and its choices, its open sections, and the ids of the parts that it has kept from an earlier drawing. */
 function snapshot(page, omitted = []) {
 	return page.locator("main").evaluate((main, selector) => {
 		const walker = document.createTreeWalker(main, NodeFilter.SHOW_TEXT),
@@ -15,16 +15,22 @@ function snapshot(page, omitted = []) {
 			if (data.trim() && !parent.closest(selector) && parent.selected !== false && parent.checkVisibility() === !parent.matches("option"))
 				lines.push(data.trim());
 		}
-		return {lines, kept: [...main.querySelectorAll("[data-kept]")].map(one => `#${one.id}`)};
+		const open = [...main.querySelectorAll("details")].map(one => one.open);
+		return {lines, open, kept: [...main.querySelectorAll("[data-kept]")].map(one => `#${one.id}`)};
 	}, [TRANSIENT, ...omitted].join());
 }
 
-/** An init script that marks the changes that a test sends from within a page, which the page cannot know of. */
+/**
+ * An init script for the requests that a test sends from within a page. It marks the changes, which the page cannot
+ * know of, and reads each response, because an unread one keeps the network from becoming idle.
+ */
 export function markRequestsOfTests() {
 	const {fetch} = window;
-	window.fetch = (url, options) => {
-		const isOfTest = options?.method && String(url).startsWith("/") && !new Error().stack.includes("/assets/");
-		return fetch(url, isOfTest ? {...options, headers: {...options.headers, "X-Sent-By-Test": "1"}} : options);
+	window.fetch = async (url, options) => {
+		if (!String(url).startsWith("/") || new Error().stack.includes("/assets/")) return fetch(url, options);
+		const response = await fetch(url, {...options, headers: {...options?.headers, "X-Sent-By-Test": "1"}});
+		await response.clone().arrayBuffer();
+		return response;
 	};
 }
 
@@ -45,11 +51,18 @@ export function watchChanges(page, settled) {
 	/** Loads the page again. Background work, or the test itself, may have changed the data since the page read it. */
 	async function compareWithFreshLoad(when) {
 		await settled(page);
-		const {lines, kept} = await snapshot(page),
+		const {lines, open, kept} = await snapshot(page),
 			before = read;
 		read = new Map();
 		await page.reload({waitUntil: "commit"});
 		await settled(page);
+		if (open.length > 0) {
+			await page.locator("main details").evaluateAll((all, wanted) => {
+				all.forEach((one, at) => (one.open = wanted[at]));
+				return new Promise(resolve => requestAnimationFrame(() => setTimeout(resolve)));
+			}, open);
+			await settled(page);
+		}
 		if ([...read].some(([url, tag]) => before.has(url) && before.get(url) !== tag)) return;
 		assert.deepEqual(lines, (await snapshot(page, kept)).lines, `${page.url()} is stale ${when}`);
 	}

@@ -172,7 +172,7 @@ await tests({
 				await page.fill("#login", name);
 				await page.fill("#password", PASSWORD);
 				await page.click("form.card button");
-				await page.waitForSelector("text=Incorrect username or password");
+				await page.waitForSelector("text=This account is suspended");
 			},
 			{refused: answer => answer.status() === 401},
 		);
