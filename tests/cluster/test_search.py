@@ -76,6 +76,22 @@ BY_COMMIT = ["web:2.5.4 commit", "userservice:20240101-4f2a91c tag"]
     ("{host}/{owner}/web   RC   0123456789ab   2 days ago", ["web:RC tag"]),
     ('2026/03/01 10:00:00 Failed to pull image "hub.example.org/{owner}/web:RC": ' + "error " * 60, ["web:RC tag"]),
     ("IMAGE={owner}/web:RC", ["web:RC tag"]),
+    ("请部署 {host}/{owner}/web:RC，谢谢", ["web:RC tag"]),
+    ("镜像:{owner}/web:RC已部署", ["web:RC tag"]),
+    ("“{owner}/web:RC”", ["web:RC tag"]),
+    ("image: ${{REGISTRY}}/{owner}/web:RC", ["web:RC tag"]),
+    ("docker pull $REGISTRY/{owner}/web:RC", ["web:RC tag"]),
+    ("image: {{{{ .Values.registry }}}}/{owner}/web:RC", ["web:RC tag"]),
+    ("GET /v2/{owner}/web/manifests/RC 200", ["web:RC tag"]),
+    ('[10/Jan/2026:13:28:24 +0000] "HEAD /v2/{owner}/web/manifests/{digest}?ns=a HTTP/1.1"', ["web:2.5.4 digest"]),
+    ('Get "https://{host}/v2/{owner}/web/manifests/RC": EOF', ["web:RC tag"]),
+    (f"提交{COMMIT[:8]}已合并", BY_COMMIT),
+    (f"   abc1234..{COMMIT[:8]}  main -> main", BY_COMMIT),
+    (f" + abc1234...{COMMIT[:8]} main -> origin/main (forced update)", BY_COMMIT),
+    (f"Merge: abc1234 {COMMIT[:8]}", BY_COMMIT),
+    (f"{COMMIT[:8]} abc1234 is reverted", BY_COMMIT),
+    (f"v1.0.0-3-g{COMMIT[:8]}", BY_COMMIT),
+    (f"service v1.0.0-3-g{COMMIT[:8]}-dirty", BY_COMMIT[1:]),
     (f"commit {COMMIT}", BY_COMMIT),
     (f"commit {COMMIT} (HEAD -> main, origin/main)", BY_COMMIT),
     (f"{COMMIT[:8]} Bump example.org/other/library", BY_COMMIT),
@@ -97,13 +113,14 @@ def test_images_are_found(cluster, owner, text, expected):
 def test_every_commit_in_a_tag_is_found_also_after_an_upgrade(cluster):
     person = Person(cluster)
     commits = {"feedback-form-5e2a91c": "5e2a91c", "build6e2a91c": "6e2a91c", "releaseABCD123": "abcd123",
-               "20260319-7654321": "7654321", "8e2a91c-9e2a91c": "9e2a91c"}
+               "20260319-7654321": "7654321", "8e2a91c-9e2a91c": "9e2a91c", "v1.0.0-3-g7e2a91c": "7e2a91c"}
     push(person, f"{person.login}/app", list(commits))
     keys = ("tag_commit WHERE package_id = %s", person.get("user/packages/container/app")["id"])
 
     def assert_found():
         for tag, commit in commits.items():
             assert images(person, commit) == images(person, commit + "f" * 33) == [f"app:{tag} tag"]
+            assert images(person, tag) == [f"app:{tag} tag"]
 
     assert_found()
     cluster.query(f"DELETE FROM {keys[0]}", keys[1])
@@ -131,6 +148,14 @@ def test_packages_are_found_by_part_of_their_name(owner):
     for path in ("packages?q=service", "packages?q=ERSERV&sort=name", f"packages?q=ce&owner={owner.login}"):
         assert [one["name"] for one in owner.get(path)] == ["userservice"]
     assert len(search(owner, f"{owner.login}/")["packages"]) == 3
+
+
+def test_text_outside_ascii_is_searched_whole(cluster):
+    person = Person(cluster)
+    for name, description in ("one", "redis缓存服务 café"), ("two", "redis集群 cafeteria"):
+        push(person, f"{person.login}/{name}", ["1"], {"org.opencontainers.image.description": description})
+    for text in ("缓存", "redis缓存", "redis 服务", f"{person.login}/缓存", "café缓存"):
+        assert [one["name"] for one in search(person, text)["packages"]] == ["one"], text
 
 
 def test_search_reveals_nothing_about_unreadable_packages(cluster, owner):

@@ -39,13 +39,37 @@ bool search_text_is_commit(const char *text)
 	return len >= 7 && len <= 64 && text[len] == '\0';
 }
 
+static bool is_ascii(char c)
+{
+	return (c & 0x80) == 0;
+}
+
+/* References are ASCII, so other text is a word of its own, except after OWNER/. */
+static size_t word_length(const char *word)
+{
+	size_t len = 0;
+
+	while (strchr(SEPARATORS, word[len]) == NULL && is_ascii(word[len]) == is_ascii(*word))
+		len++;
+	if (!is_ascii(*word))
+		return len + strspn(word + len, ".:");
+	return len > 0 && word[len - 1] == '/' ? len + strcspn(word + len, SEPARATORS) : len;
+}
+
 /* Returns the next word without its final punctuation, or "" at the end. */
 static const char *next_word(struct arena *a, const char **text)
 {
 	for (;;) {
 		const char *word = *text + strspn(*text, SEPARATORS);
-		size_t len = strcspn(word, SEPARATORS);
+		size_t len;
 
+		/* A variable stands for the host: ${HOST}/, {{ host }}/, $HOST/ or %HOST%/. */
+		if (*word == '/' && word > *text && strchr("})>", word[-1]) != NULL)
+			word++;
+		else if ((*word == '$' || *word == '%') &&
+			 word[len = strcspn(word, "/" SEPARATORS)] == '/')
+			word += len + 1;
+		len = word_length(word);
 		*text = word + len;
 		while (len > 0 && strchr(".:", word[len - 1]) != NULL)
 			len--;
@@ -67,6 +91,39 @@ static const char *without_scheme(struct arena *a, const char *word)
 		return word;
 	at = strchr(at + 1, '/') + 1;
 	return arena_memdup(a, at, strcspn(at, "/?#"));
+}
+
+/* The commit in git's OLD..NEW or TAG-3-gCOMMIT, or else the word. A tag of the second form is
+ * still found, because it contains the commit. */
+static const char *commit_in(struct arena *a, const char *word)
+{
+	const char *commit = word;
+
+	for (const char *at = word; *at != '\0'; at++)
+		if (has_prefix(at, "..") ||
+		    (at > word && isdigit((unsigned char)at[-1]) && has_prefix(at, "-g")))
+			commit = at + 2;
+	if (commit == word || strpbrk(word, "/:@") != NULL)
+		return word;
+	commit = arena_memdup(a, commit, strcspn(commit, "-")); /* as in -dirty */
+	return search_text_is_commit(commit) ? commit : word;
+}
+
+/* NAME@VERSION for [HOST]/v2/NAME/manifests/VERSION, or else NULL. */
+static const char *requested_image(struct arena *a, const char *word)
+{
+	const char *name = strchr(word, '/'), *end;
+
+	if (name == NULL || !has_prefix(name, "/v2/"))
+		return NULL;
+	name += strlen("/v2/");
+	if ((end = strstr(name, "/manifests/")) == NULL)
+		return NULL;
+	word = end + strlen("/manifests/");
+	word = arena_memdup(a, word, strcspn(word, "?#"));
+	if (strchr(word, '/') != NULL || name + strcspn(name, ":@") < end)
+		return NULL;
+	return arena_printf(a, "%.*s@%s", (int)(end - name), name, word);
 }
 
 static struct search_text split_reference(struct arena *a, const char *text)
@@ -120,19 +177,26 @@ struct search_text search_text_parse(struct arena *a, const char *text, const ch
 {
 	bool keyed =
 		strstr(text, "FROM ") || strstr(text, "image:") || strstr(text, "image\":");
-	const char *rest = text, *best = "", *after_best = "", *word, *option;
+	bool is_merge = strstr(text, "Merge: ") != NULL; /* its last parent was merged */
+	const char *rest = text, *best = "", *best_word = "", *after_best = "", *word, *option;
 	size_t count = 0, best_at = 0, len;
 	enum rank best_rank = RANK_NONE;
 	struct search_text found;
 
 	for (; *(word = next_word(a, &rest)) != '\0'; count++) {
-		const char *bare = without_scheme(a, word);
-		enum rank rank = rank_of(bare, host,
-					 keyed && count > 0 && *word != '-' &&
-						 strcmp(word, "image") != 0);
+		const char *bare = commit_in(a, without_scheme(a, word));
+		const char *requested = requested_image(a, bare);
+		enum rank rank = requested != NULL
+					 ? RANK_LOCAL_REFERENCE
+					 : rank_of(bare, host,
+						   keyed && count > 0 && *word != '-' &&
+							   strcmp(word, "image") != 0);
 
-		if (count == 0 || rank > best_rank) {
-			best = bare;
+		if (count == 0 || rank > best_rank ||
+		    (is_merge && rank == RANK_COMMIT && best_rank == rank &&
+		     best_at + 1 == count)) {
+			best = requested ?: bare;
+			best_word = word;
 			best_rank = rank;
 			best_at = count;
 			after_best = rest;
@@ -144,9 +208,9 @@ struct search_text search_text_parse(struct arena *a, const char *text, const ch
 	text = arena_memdup(a, text, len);
 	if (best_rank == RANK_COMMIT || best_rank == RANK_DIGEST) {
 		if (count > 1 && best_at + 1 == count && !has_prefix(text, "commit ") &&
-		    strchr(text, ' ') != NULL && strcmp(strrchr(text, ' ') + 1, best) == 0)
-			return split_words(a, text);
-		return (struct search_text){count > 1 ? text : best, "", best};
+		    strchr(text, ' ') != NULL && strcmp(strrchr(text, ' ') + 1, best_word) == 0)
+			return (struct search_text){text, split_words(a, text).name, best};
+		return (struct search_text){text, "", best};
 	}
 	if (best_at == 0 && best_rank <= RANK_PATH && strchr(text, ' ') != NULL)
 		return split_words(a, text);
@@ -155,7 +219,8 @@ struct search_text search_text_parse(struct arena *a, const char *text, const ch
 	option = strstr(after_best, " --version");
 	if (*found.version == '\0' && (option != NULL || best_at == 0)) {
 		rest = option != NULL ? option + strlen(" --version") : after_best;
-		found.version = next_word(a, &rest);
+		word = next_word(a, &rest);
+		found.version = is_ascii(*word) ? word : "";
 	}
 	return found;
 }
