@@ -117,6 +117,28 @@ static const char *words_of_any(struct arena *a, const json_t *schemas)
 	return out;
 }
 
+/* A limit of a duration, in the largest unit that divides it. */
+static const char *duration_limit(struct arena *a, const json_t *limit, bool in_days)
+{
+	static const int seconds[] = {86400, 3600, 60, 1};
+	long long n = json_integer_value(limit) * (in_days ? seconds[0] : 1);
+	size_t i = n == 0 ? 3 : 0;
+
+	while (n % seconds[i] != 0)
+		i++;
+	return arena_printf(a, "%lld%c", n / seconds[i], "dhms"[i]);
+}
+
+static const char *words_of_duration(struct arena *a, const json_t *schema)
+{
+	bool in_days = strcmp(json_string_value(json_object_get(schema, "x-unit")), "1d") == 0;
+
+	return arena_printf(a, "a duration%s from %s to %s",
+			    in_days ? " in whole days" : " with a unit,",
+			    duration_limit(a, json_object_get(schema, "minimum"), in_days),
+			    duration_limit(a, json_object_get(schema, "maximum"), in_days));
+}
+
 const char *params_words(struct arena *a, const json_t *schema)
 {
 	if (json_object_get(schema, "enum") != NULL)
@@ -127,10 +149,11 @@ const char *params_words(struct arena *a, const json_t *schema)
 		return words_of_any(a, json_object_get(schema, "anyOf"));
 	if (has_type(schema, "boolean"))
 		return "true or false";
+	if (is_duration(schema))
+		return words_of_duration(a, schema);
 	if (has_type(schema, "integer"))
-		return arena_printf(a, "an integer%s%s",
-				    range(a, schema, "minimum", "maximum", ""),
-				    is_duration(schema) ? ", or a duration with a unit" : "");
+		return arena_printf(a, "an integer%s",
+				    range(a, schema, "minimum", "maximum", ""));
 	if (params_is_list(schema))
 		return words_of_list(a, schema);
 	if (has_type(schema, "string"))

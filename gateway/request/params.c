@@ -220,6 +220,11 @@ static int refuse_value(struct request *rq, const json_t *schema, const char *na
 	if (json_is_null(said) && json_is_array(by_default) && json_array_size(by_default) == 0)
 		return api_json_refuse(rq, resource, name, "missing_field",
 				       "must not be null. Use [] for an empty list");
+	/* A duration's description speaks of seconds, which only a JSON number can give. */
+	if (json_is_string(said) && json_object_get(schema, "x-unit") != NULL)
+		return api_json_refuse(
+			rq, resource, name, "invalid",
+			arena_printf(rq->arena, "must be %s", params_words(rq->arena, schema)));
 	json_array_foreach(said, i, one) {
 		json_t *taken = params_take(items, one);
 
