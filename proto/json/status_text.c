@@ -241,6 +241,24 @@ static bool host_is_listed(struct arena *a, const json_t *status)
 	       *report_text(a, status, "site") == '\0';
 }
 
+/* Somebody chose the mode, so it is no problem until it is prolonged. NULL in normal mode. */
+static const char *mode_line(struct arena *a, const json_t *status)
+{
+	json_t *finding;
+	size_t i;
+
+	json_array_foreach(json_object_get(status, "findings"), i, finding)
+		if (field_is(finding, "code", "writes_disabled"))
+			return strstr(report_string(
+					      a,
+					      json_array_get(
+						      json_object_get(finding, "details"), 0)),
+				      "maintenance") != NULL
+				       ? "The registry is in maintenance mode, so pulls and pushes are rejected."
+				       : "The registry is in read-only mode, so pushes are rejected.";
+	return NULL;
+}
+
 void status_print(struct arena *a, const json_t *status, bool terminal, const char *command)
 {
 	static const char *const host[][2] = {
@@ -259,6 +277,7 @@ void status_print(struct arena *a, const json_t *status, bool terminal, const ch
 	json_t *local = (terminal ? with_full_names : copy_list)(status, "processes");
 	json_t *all = (terminal ? with_full_names : copy_list)(status, "components"), *finding;
 	const json_t *probes = json_object_get(status, "probes");
+	const char *mode = mode_line(a, status);
 	size_t i;
 
 	report_begin(terminal, command);
@@ -280,6 +299,8 @@ void status_print(struct arena *a, const json_t *status, bool terminal, const ch
 		 (has_entry(probes, "state", "failing") ||
 		  !has_entry(probes, "state", "passed")))
 		report_print(a, "Clients may be affected, because a probe has not passed.\n");
-	else if (report_flag(status, "well"))
+	else if (report_flag(status, "well") && mode == NULL)
 		report_print(a, "No problems found.\n");
+	if (mode != NULL)
+		report_print(a, "%s\n", mode);
 }

@@ -7,9 +7,10 @@ import re
 import pytest
 import requests
 
+from harness.cluster import ROOT
 from harness.registry import digest_of, ok
 from harness.routes import routes
-from harness.run import Failed
+from harness.run import Failed, run
 from harness.whole import wait_for, wait_for_jobs
 
 SHARES_CLUSTER = "workers"
@@ -241,6 +242,13 @@ def refused_by_mode(answer, words):
         assert error["code"] == "UNAVAILABLE" and words in error["message"], error
     else:
         assert words in answer.text
+
+
+def test_status_ends_with_the_mode(cluster, switches):
+    for path, mode in (READ_ONLY, "read-only"), (MAINTENANCE, "maintenance"):
+        throw(cluster, path, True)
+        output = run("sh", "-c", '"$@"; true', "sh", ROOT / "deploy/packhouse", "--dir", cluster.dir, "status")
+        assert output.splitlines()[-1].startswith(f"The registry is in {mode} mode"), output
 
 
 def test_read_only_stops_every_change_and_no_pull(cluster, user, switches):
