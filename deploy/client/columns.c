@@ -59,7 +59,7 @@ static const char *cell_color(const char *text, bool is_heading)
 {
 	if (is_heading)
 		return "1";
-	if (has_word("critical failed blocked suspended expired", text))
+	if (has_word("critical failed blocked refused suspended expired", text))
 		return "31";
 	return has_word("high warning", text) ? "33" : NULL;
 }

@@ -62,9 +62,10 @@ def test_client_tables(cluster, org, packhouse):
     app = f"{org.login}/app"
     assert "1 critical, 0 high" in packhouse("image", "report", f"{app}:1.9.0")
     assert "; and 5 more" in packhouse("find", "CVE-2030-1", "--allow-unchecked")
-    assert re.search(r"\n.* 1 +0 +1\.9\.0\n", packhouse("version", "list", app, "--sort", "severity", "--limit", "1"))
+    assert re.search(r"\n.* 1 +0 +1\.9\.0 +refused\n",
+                     packhouse("version", "list", app, "--sort", "severity", "--limit", "1"))
     rows = packhouse("version", "list", app, "--sort", "version", "--reverse").splitlines()[1:]
-    assert [row.split()[-1] for row in rows] == ["1.2.0", "1.9.0", "1.10.0", "2.0.0-rc.1"]
+    assert [row.removesuffix("refused").split()[-1] for row in rows] == ["1.2.0", "1.9.0", "1.10.0", "2.0.0-rc.1"]
     assert re.search(rf"{app} +1\.10\.0 +0 +0 ", packhouse("package", "list", "--sort", "tag_severity"))
     assert "--sort must be" in packhouse.error("version", "list", app, "--sort", "name")
 

@@ -484,7 +484,7 @@ def test_commands_mark_blocked_images_and_lifting_resumes(packhouse, owner):
     assert "SKIPPED aquasec/trivy:0.69.4" in done.stderr and "not ASCII" in done.stderr
     assert all("malware" in packhouse(*command)
                for command in (("block", "show", *given), ("version", "show", name, "1")))
-    assert all(",blocked" in packhouse(what, "list", name) for what in ("tag", "version"))
+    assert all(" blocked\n" in packhouse(what, "list", name) for what in ("tag", "version"))
     assert "malware" in packhouse.attempt("tag", "set", name, "2", bad, "--yes").stderr
     owner.registry().push_image(name, "1", [random_bytes(9)])
     assert "malware" in packhouse.error("tag", "rollback", name, "1", "--yes")

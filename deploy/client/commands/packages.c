@@ -1,6 +1,7 @@
 /* `packhouse package`. */
 #include <string.h>
 
+#include "deploy/client/commands/parts.h"
 #include "deploy/client/commands/trust.h"
 #include "deploy/client/effect.h"
 #include "deploy/client/handlers.h"
@@ -44,10 +45,10 @@ static json_t *packages_matching(const char *owner, const char *words)
 
 	path = with_query(with_query(path, "owner", owner), "visibility",
 			  option("--visibility"));
-	path = with_query(path, "q", words);
+	path = with_query(with_query(path, "q", words), "include", "summary");
 	if (option("--sort") == NULL)
 		return get_all(path);
-	path = with_query(with_query(path, "include", "summary"), "sort", option("--sort"));
+	path = with_query(path, "sort", option("--sort"));
 	if (option("--limit") != NULL)
 		return get_all(path);
 	/* Only one page by default, because the registry reads all packages for each. */
@@ -100,6 +101,7 @@ static json_t *search_packages(const char *owner, const char *text)
 void package_list(void)
 {
 	const char *owner = operand(0), *text = option("--search");
+	struct column status;
 	json_t *found;
 
 	if (option("--deleted") != NULL) {
@@ -112,12 +114,13 @@ void package_list(void)
 			     : packages_matching(owner, NULL);
 	for (size_t i = 0; i < json_array_size(found); i++)
 		warn_of_link(json_array_get(found, i));
+	status = status_column("NEWEST-TAG-STATUS", found, "summary.status");
 	if (equal(option("--sort"), "tag_severity")) {
 		show_list(found,
 			  COLUMNS({"PACKAGE", "", package_name}, COLUMN("TAGS", "summary.tags"),
 				  {"CRITICAL", "summary.trust", as_critical_count},
 				  {"HIGH", "summary.trust", as_high_count},
-				  COLUMN("UPDATED", "updated_at")));
+				  COLUMN("UPDATED", "updated_at"), status));
 		return;
 	}
 	if (option("--sort") != NULL) {
@@ -130,14 +133,14 @@ void package_list(void)
 					 COLUMN("HIGH", "summary.vulnerabilities.high"),
 					 {"SIZE", "summary.size", as_size},
 					 COLUMN("PULLS-30D", "summary.recent_pulls"),
-					 COLUMN("UPDATED", "updated_at")));
+					 COLUMN("UPDATED", "updated_at"), status));
 		return;
 	}
 	show_list(found,
 		  COLUMNS({"PACKAGE", "", package_name}, COLUMN("VISIBILITY", "visibility"),
 			  COLUMN("VERSIONS", "version_count"),
 			  COLUMN("REPOSITORY", "repository.full_name"),
-			  COLUMN("UPDATED", "updated_at")));
+			  COLUMN("UPDATED", "updated_at"), status));
 }
 
 void package_view(void)

@@ -3,7 +3,6 @@
 
 #include <unistd.h>
 
-#include "deploy/client/output.h"
 #include "deploy/client/resources.h"
 
 bool hides_parts(void)
@@ -62,5 +61,47 @@ json_t *get_without_parts(const char *path)
 const char *as_kind(const json_t *version)
 {
 	return format("%s%s", text_at(version, "kind"),
-		      string_at(version, "block") != NULL ? ",blocked" : "");
+		      string_at(version, "block") != NULL && member(version, "status") == NULL
+			      ? ",blocked"
+			      : "");
+}
+
+static const char *status_text(const json_t *status, bool explained)
+{
+	const char *text = "";
+	json_t *one;
+	size_t i;
+
+	json_array_foreach(status, i, one) {
+		text = format("%s%s%s", text,
+			      i == 0	  ? ""
+			      : explained ? "; "
+					  : ",",
+			      text_at(one, "state"));
+		if (explained && string_at(one, "scope") != NULL)
+			text = format("%s (%s)", text, text_at(one, "scope"));
+		if (explained && string_at(one, "until") != NULL)
+			text = format("%s until %s", text, text_at(one, "until"));
+		if (explained && string_at(one, "reason") != NULL)
+			text = format("%s: %s", text, text_at(one, "reason"));
+	}
+	return text;
+}
+
+static const char *as_status(const json_t *status)
+{
+	return status_text(status, false);
+}
+
+const char *as_explained_status(const json_t *status)
+{
+	return status_text(status, true);
+}
+
+struct column status_column(const char *heading, const json_t *rows, const char *path)
+{
+	for (size_t i = 0; i < json_array_size(rows); i++)
+		if (json_array_size(member(json_array_get(rows, i), path)) > 0)
+			return (struct column){heading, path, as_status};
+	return (struct column){};
 }

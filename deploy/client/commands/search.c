@@ -1,4 +1,5 @@
 /* `packhouse search`. */
+#include "deploy/client/commands/parts.h"
 #include "deploy/client/credentials.h"
 #include "deploy/client/handlers.h"
 #include "deploy/client/http.h"
@@ -58,7 +59,8 @@ void command_search(void)
 	print_section(member(found, "images"),
 		      COLUMNS(COLUMN("IMAGE", "reference"), COLUMN("MATCH", "matched"),
 			      {"DIGEST", "digest", as_short_digest},
-			      COLUMN("PUSHED", "created_at")),
+			      COLUMN("PUSHED", "created_at"),
+			      status_column("STATUS", member(found, "images"), "status")),
 		      &rows);
 	print_section(member(found, "deleted_images"),
 		      COLUMNS(COLUMN("DELETED IMAGE", "reference"), COLUMN("FORMER TAG", "tag"),

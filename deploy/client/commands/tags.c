@@ -37,8 +37,9 @@ static const char *as_waiting(const json_t *list)
 
 void tag_list(void)
 {
-	const char *path = format("%s/tags", package_path(operand(0)));
+	const char *path = format("%s/tags?include=trust", package_path(operand(0)));
 	const char *order = option("--sort");
+	const json_t *tags;
 
 	if (order == NULL && isatty(STDOUT_FILENO) && option("--json") == NULL)
 		order = "updated";
@@ -46,12 +47,14 @@ void tag_list(void)
 	if (option("--reverse") != NULL)
 		path = with_query(path, "direction",
 				  equal(or_else(order, "name"), "name") ? "desc" : "asc");
-	show_list(get_without_parts(with_query(path, "q", option("--search"))),
+	tags = get_without_parts(with_query(path, "q", option("--search")));
+	show_list(tags,
 		  COLUMNS(COLUMN("TAG", "name"), {"DIGEST", "digest", as_short_digest},
 			  {"KIND", "", as_kind}, {"SIZE", "", as_download_size},
 			  COLUMN("UPDATED", "updated_at"), COLUMN("BY", "updated_by.login"),
 			  COLUMN("IMMUTABLE-BY", "fixed_by"),
-			  {"WAITING", "waiting", as_waiting}));
+			  {"WAITING", "waiting", as_waiting},
+			  status_column("STATUS", tags, "status")));
 }
 
 static const char *tag_path_in(const char *package, const char *name)
@@ -92,7 +95,8 @@ void tag_history(void)
 		get(path);
 	show_list(history, COLUMNS(COLUMN("TIME", "changed_at"), COLUMN("CHANGE", "change"),
 				   {"DIGEST", "digest", as_short_digest},
-				   COLUMN("BY", "changed_by.login")));
+				   COLUMN("BY", "changed_by.login"),
+				   status_column("STATUS", history, "status")));
 }
 
 static bool has_code(const struct response *r, const char *codes)

@@ -97,15 +97,19 @@ void version_list(void)
 	path = with_query(path, "state", deleted ? "deleted" : NULL);
 	path = with_query(path, "tagged", option("--untagged") != NULL ? "false" : NULL);
 	path = with_query(path, "sort", option("--sort"));
+	if (!deleted || equal(option("--sort"), "severity"))
+		path = with_query(path, "include", "trust");
 	path = with_query(path, "direction", option("--reverse") != NULL ? "asc" : NULL);
 	if (option("--sort") != NULL || option("--reverse") != NULL)
 		path = with_query(path, "after", "");
 	if (equal(option("--sort"), "severity")) {
-		show_list(get_without_parts(with_query(path, "include", "trust")),
+		versions = get_without_parts(path);
+		show_list(versions,
 			  COLUMNS(COLUMN("ID", "id"), {"DIGEST", "name", as_short_digest},
 				  {"KIND", "", as_kind},
 				  {"CRITICAL", "trust", as_critical_count},
-				  {"HIGH", "trust", as_high_count}, COLUMN("TAGS", TAGS)));
+				  {"HIGH", "trust", as_high_count}, COLUMN("TAGS", TAGS),
+				  status_column("STATUS", versions, "status")));
 		return;
 	}
 	/* Only the registry knows which versions were deleted with an image. It cannot sort
@@ -123,7 +127,9 @@ void version_list(void)
 			  {"KIND", "", as_kind}, {"SIZE", "", version_size},
 			  {deleted ? "DELETED" : "PUSHED", deleted ? "" : "created_at",
 			   deleted ? as_deletion_time : as_text},
-			  COLUMN("TAGS", TAGS), {deleted ? "BY" : NULL, "", as_deleter}));
+			  COLUMN("TAGS", TAGS),
+			  deleted ? (struct column){"BY", "", as_deleter}
+				  : status_column("STATUS", versions, "status")));
 }
 
 static const char *as_platforms(const json_t *platforms)
@@ -194,11 +200,14 @@ static void print_origin(const char *package, const json_t *version)
 void version_view(void)
 {
 	json_t *found = find_version(operand(0), operand(1), false);
+	const char *path = format("%s/versions?include=trust", package_path(operand(0)));
 
+	path = with_query(path, "digest", text_at(found, "name"));
+	json_object_set(found, "status", member(json_array_get(get(path), 0), "status"));
 	add_platform_notes(package_path(operand(0)), pack("[O]", found));
 	show_fields(found,
 		    COLUMNS(COLUMN("ID", "id"), COLUMN("Digest", "name"), COLUMN("Tags", TAGS),
-			    COLUMN("Block", "block"), COLUMN("Kind", "kind"),
+			    {"Status", "status", as_explained_status}, COLUMN("Kind", "kind"),
 			    COLUMN("Media type", "media_type"),
 			    {"Artifact type", "", artifact_type},
 			    {"Platforms", "platforms", as_platforms},
