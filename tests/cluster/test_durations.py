@@ -80,7 +80,8 @@ def test_commands_accept_durations(cluster, owner):
             packhouse("token", "add", owner.login, "--days", wrong)
     with pytest.raises(Failed, match="--interval.* needs a unit, as in 7d, 7h or 7s"):
         packhouse("remote", "add", owner.login, "--pull", "https://registry.example", "--interval", "7")
-    for option, words in ("--max-age", "with a unit, from 0s to 365d"), ("--keep-days", "in whole days from 1d to 3650d"):
+    for option, words in (("--max-age", "with a unit, from 0s to 365d"),
+                          ("--keep-days", "in whole days from 1d to 3650d")):
         with pytest.raises(Failed, match=rf"{option} must be a duration {words} \(422"):
             packhouse("remote", "add", owner.login, "--cache", "https://registry.example", option, "-1d")
     for duration, paused in (("1h30m", True), ("0s", False)):
