@@ -221,10 +221,12 @@ static int refuse_value(struct request *rq, const json_t *schema, const char *na
 		return api_json_refuse(rq, resource, name, "missing_field",
 				       "must not be null. Use [] for an empty list");
 	/* A duration's description speaks of seconds, which only a JSON number can give. */
-	if (json_is_string(said) && json_object_get(schema, "x-unit") != NULL)
-		return api_json_refuse(
-			rq, resource, name, "invalid",
-			arena_printf(rq->arena, "must be %s", params_words(rq->arena, schema)));
+	if (json_is_string(said) && json_object_get(schema, "x-unit") != NULL) {
+		const char *words =
+			arena_printf(rq->arena, "must be %s", params_words(rq->arena, schema));
+
+		return api_json_refuse(rq, resource, name, "invalid", words);
+	}
 	json_array_foreach(said, i, one) {
 		json_t *taken = params_take(items, one);
 
