@@ -173,6 +173,10 @@ static bool check(struct probe *p, const char *request, const char *permission, 
 		add_finding(p, "missing_permission", request,
 			    "Check that the bucket's KMS key is enabled, and grant these "
 			    "credentials kms:GenerateDataKey and kms:Decrypt on it.");
+	else if (p->error.status == 403 && strcmp(request, "presign") == 0)
+		add_finding(p, "missing_permission", request,
+			    "Allow signed URLs in the policies of the bucket, or set "
+			    "bucket.redirect=never.");
 	else if (rc == ERR_DENIED && p->error.status == 403)
 		add_finding(p, "missing_permission", request,
 			    arena_printf(p->arena, "Grant these credentials %s on %s.",

@@ -187,6 +187,12 @@ def test_host_addressing_and_public_endpoint(store, connect):
     assert s3.call("presign", "k").startswith("https://layers.s3.test/prod/k?")
 
 
+def test_rejected_signed_urls_are_no_missing_permission_to_read(store, connect):
+    store.rejects_signed_urls = True
+    [finding] = connect(redirect="all").call("probe")
+    assert finding["hint"].startswith("Allow signed URLs")
+
+
 def test_certificate_is_verified(connect):
     with contextlib.closing(MockStore(tls=True)) as secure:
         assert connect(secure).findings() == set()
