@@ -693,7 +693,8 @@ COMMAND("github connect [ORG]… [--app-id ID] [--client-id ID] [--client-secret
 	"--url your GitHub Enterprise Server (default: https://github.com)\n"
 	"--enterprise trust this enterprise's own issuer for GitHub Actions, or `none`\n"
 	"--max-age how long a sign-in with GitHub lasts (default: 30d)\n"
-	"--no-ci do not add the rules that let the organizations' workflows push\n"
+	"--no-ci do not add the rules that let the organizations' workflows push; existing "
+	"rules stay\n"
 	"$ github connect acme --app-id 12 --client-id Iv23 --client-secret - "
 	"--private-key app.pem")
 COMMAND("github show", "shows the connection to GitHub", github_show, "$ github show")

@@ -147,6 +147,10 @@ int await_github_user(struct worker *w, struct arena *a, const struct issuer *i,
 				   r.access_token);
 	rc = await_fetch_object(f, a, "user", &user);
 	keep_message(f, a, json_object_get(connection, "organizations"), out);
+	if (rc == ERR_DENIED && !fetch_token_rejected(f)) {
+		*why = arena_printf(a, "GitHub responds: \"%s\"", out->message ?: "Forbidden");
+		return rc;
+	}
 	if (rc < 0)
 		return rc == -ECANCELED ? rc : log_failure(f);
 	id = json_integer_value(json_object_get(user, "id"));
@@ -189,13 +193,31 @@ static void await_check_client(struct worker *w, struct arena *a, const json_t *
 		arena_printf(a, "%s/login/oauth/access_token", row_text(connection, "url")),
 		row_text(connection, "client_id"), secret, true, FETCH_TIMEOUT_MS};
 	struct endpoint_response r;
+	const char *why;
+	int rc = await_oidc_client_request(w, a, &endpoint, "code=test", &r, &why);
 
-	if (await_token_endpoint(w->outgoing, a, &endpoint, "code=test", &r) < 0)
+	if (rc == -EAGAIN)
+		REPORT("%s responds: \"%s\"; try again later", endpoint.url, why);
+	else if (rc < 0)
 		REPORT("%s is unreachable; the gateway's log has the reason", endpoint.url);
 	else if (strcmp(r.error, "bad_verification_code") != 0)
 		REPORT("GitHub did not accept the client ID and the client secret (status %d "
 		       "%s); copy the ID and generate a secret in the App's settings",
 		       r.status, r.error);
+}
+
+static void await_check_enterprise(struct worker *w, struct arena *a, const json_t *connection,
+				   json_t *problems)
+{
+	struct issuer issuer = {.url = row_text(connection, "ci_issuer")};
+	const char *why;
+	json_t *found;
+
+	if (strict_json_text(connection, "enterprise") != NULL &&
+	    await_issuer_description(w, a, &issuer, &found, &why) == ERR_UNAVAILABLE)
+		REPORT("the enterprise's issuer for GitHub Actions is unusable (%s); check the "
+		       "enterprise's name, and that it has its own issuer",
+		       why);
 }
 
 static void check_installation(json_t *organization, const json_t *found, json_t *problems)
@@ -237,6 +259,7 @@ void await_github_check(struct worker *w, struct arena *a, const json_t *connect
 	else if (rc < 0)
 		return report_failure(f, url, problems);
 	await_check_client(w, a, connection, client_secret, problems);
+	await_check_enterprise(w, a, connection, problems);
 	if (rc < 0)
 		return;
 	if (strict_json_text(app, "client_id") != NULL &&

@@ -1,14 +1,18 @@
 /* Builds the authorization URL, exchanges the code, and verifies the ID token. */
 #include "gateway/identity/oidc_client.h"
 
+#include <errno.h>
 #include <string.h>
 #include <time.h>
 
 #include "gateway/http/uri.h"
 #include "gateway/identity/issuer_keys.h"
 #include "metadb/secrets/secrets.h"
+#include "proto/async/task.h"
 #include "proto/base/log.h"
 #include "proto/json/strict_json.h"
+
+constexpr int RETRY_AFTER_MAX = 3; /* seconds */
 
 static const char *escaped(struct arena *a, const char *text)
 {
@@ -25,6 +29,29 @@ const char *oidc_client_url(struct arena *a, const struct issuer_endpoints *e,
 			    e->authorization, strchr(e->authorization, '?') == NULL ? "?" : "&",
 			    escaped(a, s->client_id), escaped(a, redirect_uri),
 			    escaped(a, s->scopes), flow->state, flow->nonce, flow->challenge);
+}
+
+int await_oidc_client_request(struct worker *w, struct arena *a,
+			      const struct token_endpoint *endpoint, const char *grant,
+			      struct endpoint_response *out, const char **why)
+{
+	int rc = await_token_endpoint(w->outgoing, a, endpoint, grant, out);
+	struct endpoint_response second;
+
+	if ((out->status >= 500 || (out->limited && out->retry_after >= 0)) &&
+	    out->retry_after <= RETRY_AFTER_MAX &&
+	    await_sleep(out->retry_after > 1 ? out->retry_after * 1000 : 1000) == 0 &&
+	    await_token_endpoint(w->outgoing, a, endpoint, grant, &second) == 0 &&
+	    /* A request that failed on the server may have used up the code. */
+	    (out->limited || !endpoint_refused_grant(&second))) {
+		*out = second;
+		rc = 0;
+	}
+	if (!out->limited && (out->status < 500 || *out->description == '\0'))
+		return rc;
+	*why = *out->description != '\0' ? arena_strdup(a, out->description)
+					 : "rate limit exceeded";
+	return -EAGAIN;
 }
 
 int await_oidc_client_exchange(struct worker *w, struct arena *a, const struct issuer *i,
@@ -46,12 +73,14 @@ int await_oidc_client_exchange(struct worker *w, struct arena *a, const struct i
 		return rc;
 	endpoint = (struct token_endpoint){e->token, s->client_id, secret, e->post,
 					   FETCH_TIMEOUT_MS};
-	rc = await_token_endpoint(w->outgoing, a, &endpoint, grant, out);
+	rc = await_oidc_client_request(w, a, &endpoint, grant, out, why);
 	/* GitHub reports its errors with the status 200. */
 	if (rc < 0 || (out->status < 400 && (!s->github || *out->error == '\0')))
 		return rc;
 	*why = arena_printf(a, "the identity provider rejected the authorization code%s%s",
 			    *out->error != '\0' ? ": " : "", out->error);
+	if (*out->description != '\0')
+		*why = arena_printf(a, "%s (%s)", *why, out->description);
 	log_warn("identity provider rejected an authorization code",
 		 "issuer=\"%s\" status=%d error=\"%s\"", i->url, out->status, out->error);
 	return ERR_DENIED;

@@ -23,6 +23,12 @@ struct oidc_answer {
 	const struct sign_in_flow *flow;
 };
 
+/* await_token_endpoint() for a user who waits: it retries a server error or a short rate limit
+ * once. -EAGAIN: such an error remains, and *why has the provider's message. */
+int await_oidc_client_request(struct worker *w, struct arena *a,
+			      const struct token_endpoint *endpoint, const char *grant,
+			      struct endpoint_response *out, const char **why) MUST_CHECK;
+
 /* Exchanges the code at the issuer's endpoint, which is returned in *e. Errors as below. */
 int await_oidc_client_exchange(struct worker *w, struct arena *a, const struct issuer *i,
 			       const struct issuer_sign_in *s, const struct oidc_answer *answer,
@@ -33,7 +39,8 @@ int await_oidc_client_exchange(struct worker *w, struct arena *a, const struct i
  * Fetches and verifies the ID token: signed by the issuer, for this client and this sign-in,
  * and valid now. ERR_DENIED: the issuer refused, or the token is not acceptable; *why has a
  * part of a sentence (in the arena). ERR_UNAVAILABLE: the issuer does not answer, or not
- * properly. -ECANCELED. *renewal must be zeroed, and is filled if the issuer renews sign-ins.
+ * properly. -EAGAIN as above. -ECANCELED. *renewal must be zeroed, and is filled if the issuer
+ * renews sign-ins.
  */
 int await_oidc_client_token(struct worker *w, struct arena *a, const struct issuer *i,
 			    const struct issuer_sign_in *s, const struct oidc_answer *answer,

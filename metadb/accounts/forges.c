@@ -184,6 +184,17 @@ int await_github_sign_in_end(struct metadb *db, int64_t identity, const char *re
 					  identity, read_at));
 }
 
+int await_github_suspensions_store(struct metadb *db, struct arena *a, int64_t organization,
+				   const json_t *users, bool complete, bool dry_run,
+				   json_t **rows)
+{
+	return await_db_objects(
+		db, a,
+		DB_WRITE("SELECT * FROM github_suspensions_store($1, $2::jsonb, $3, $4)",
+			 organization, users, complete, dry_run),
+		rows);
+}
+
 int await_github_members_store(struct metadb *db, int64_t organization, const json_t *members,
 			       const char *read_at, bool keep)
 {

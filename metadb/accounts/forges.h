@@ -84,6 +84,9 @@ int await_github_leavers(struct metadb *db, struct arena *a, int64_t organizatio
 			 const json_t *members, const char *read_at, json_t **rows) MUST_CHECK;
 int await_github_sign_in_end(struct metadb *db, int64_t identity,
 			     const char *read_at) MUST_CHECK;
+int await_github_suspensions_store(struct metadb *db, struct arena *a, int64_t organization,
+				   const json_t *users, bool complete, bool dry_run,
+				   json_t **rows) MUST_CHECK;
 int await_github_members_store(struct metadb *db, int64_t organization, const json_t *members,
 			       const char *read_at, bool keep) MUST_CHECK;
 

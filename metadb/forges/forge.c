@@ -163,13 +163,16 @@ static int await_read_with(int (*await_read)(struct reader *), struct reader *r,
 }
 
 int await_forge_read(struct fetch *f, struct arena *a, const struct forge *forge,
-		     json_t *organizations)
+		     json_t *organizations, json_t *users)
 {
 	static int (*const read[])(struct reader *) = {[FORGE_GITHUB] = await_reader_github,
 						       [FORGE_GITEA] = await_reader_gitea,
 						       [FORGE_GITLAB] = await_reader_gitlab};
-	struct reader r = {
-		.f = f, .a = a, .forge = forge, .name = uri_escape(a, forge->name, "")};
+	struct reader r = {.f = f,
+			   .a = a,
+			   .forge = forge,
+			   .name = uri_escape(a, forge->name, ""),
+			   .users = users};
 	int rc = await_read_with(read[forge->kind], &r, forge->organization, organizations);
 
 	/* An App finds the organization's current name by its ID. */

@@ -51,9 +51,13 @@ int forge_token_check(struct arena *a, const char *text, const char **out,
  * Reads a whole organization and appends it to `organizations`. `f` must be open on forge->url
  * with an App or an owner's token, because other users see only part of the organization. Fails
  * like await_fetch_list().
+ *
+ * Even then, `users` gets the GitHub users that were read, by ID: true for a suspended one, the
+ * hash if the name is one, and otherwise false. GitHub replaces the name of a suspended managed
+ * user with a hash; a user who has always had such a name has it in this registry too.
  */
 int await_forge_read(struct fetch *f, struct arena *a, const struct forge *forge,
-		     json_t *organizations) MUST_CHECK;
+		     json_t *organizations, json_t *users) MUST_CHECK;
 /*
  * The variant for `sync --url`, which reads from GitHub or another Packhouse with any member's
  * token and omits what only owners can see. ERR_NOT_FOUND: the organization does not exist or

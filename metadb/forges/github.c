@@ -22,6 +22,7 @@
 
 /* Added to the ID of an organization role, it gives one that no team has. */
 constexpr json_int_t ROLE_TEAM_IDS = 1LL << 52;
+constexpr size_t HASH_DIGITS_MIN = 20; /* GitHub does not document the length */
 
 static bool is_app(const struct reader *r)
 {
@@ -41,27 +42,49 @@ static const char *permission_of(const json_t *object)
 						 : reader_text(object, "permission");
 }
 
-/* Reads a list of users. Enterprise Server lists suspended ones too, and shows their state only
- * in their own record. */
-static int await_users(struct reader *r, const char *path, json_t **out)
+static const char *id_of(struct reader *r, const json_t *object, const char *key)
 {
-	bool server = r->forge != NULL && strstr(r->forge->url, "/api/v3") != NULL;
-	int rc = await_fetch_list(r->f, r->a, path, out);
+	return arena_printf(r->a, "%" JSON_INTEGER_FORMAT,
+			    json_integer_value(json_object_get(object, key)));
+}
 
-	for (size_t i = 0; server && rc == 0 && i < json_array_size(*out); i++) {
-		const char *login = reader_text(json_array_get(*out, i), "login");
-		json_t *user;
+/* Adds a user to r->users. Enterprise Server shows a suspension only in the user's own record,
+ * and a hash may be followed by _ and the enterprise's code. */
+static int await_user_state(struct reader *r, const json_t *listed)
+{
+	const char *login = reader_text(listed, "login"), *id = id_of(r, listed, "id");
+	size_t digits = strspn(login, "0123456789abcdef");
+	bool hashed =
+		digits >= HASH_DIGITS_MIN && (login[digits] == '_' || login[digits] == '\0');
+	json_t *user = NULL;
+	bool suspended;
+	int rc = 0;
 
-		login = login_fold(r->a, login, strlen(login));
-		if (json_object_get(r->subject, login) != NULL) /* seen in an earlier list */
-			continue;
+	if (r->users == NULL || json_object_get(r->users, id) != NULL)
+		return 0;
+	if (fetch_is_server(r->f))
 		rc = await_fetch_object(
 			r->f, r->a, arena_printf(r->a, "users/%s", uri_escape(r->a, login, "")),
 			&user);
-		if (rc == 0 && *reader_text(user, "suspended_at") != '\0')
-			json_object_set_new(r->suspended, login, json_string("member"));
-		rc = rc == ERR_NOT_FOUND ? 0 : rc;
-	}
+	if (rc < 0 && rc != ERR_NOT_FOUND)
+		return rc;
+	suspended = rc == 0 && *reader_text(user, "suspended_at") != '\0';
+	if (suspended && !is_app(r))
+		json_object_set_new(r->suspended, login_fold(r->a, login, strlen(login)),
+				    json_string("member"));
+	json_object_set_new(r->users, id,
+			    hashed && !suspended ? json_stringn(login, digits)
+						 : json_boolean(suspended));
+	return 0;
+}
+
+/* Reads a list of users, which includes the suspended ones. */
+static int await_users(struct reader *r, const char *path, json_t **out)
+{
+	int rc = await_fetch_list(r->f, r->a, path, out);
+
+	for (size_t i = 0; rc == 0 && i < json_array_size(*out); i++)
+		rc = await_user_state(r, json_array_get(*out, i));
 	if (rc < 0)
 		*out = NULL;
 	return rc;
@@ -246,12 +269,6 @@ static void convert_member_lists(json_t *teams)
 					    reader_roles(members, "login", "role"));
 	}
 	json_decref(by_slug);
-}
-
-static const char *id_of(struct reader *r, const json_t *object, const char *key)
-{
-	return arena_printf(r->a, "%" JSON_INTEGER_FORMAT,
-			    json_integer_value(json_object_get(object, key)));
 }
 
 /* Adds a team's roles to `roles`, which is {repository ID: {slug: permission}}. */
@@ -462,6 +479,9 @@ int await_reader_github(struct reader *r)
 
 	if (rc >= 0)
 		rc = await_read_organization(r, rc > 0, &expected);
+	/* First, so that an App blocks suspended members even if the rest fails. */
+	if (rc == 0 && is_app(r))
+		rc = await_add_people(r);
 	if (rc == 0)
 		rc = await_fetch_list(
 			r->f, r->a, arena_printf(r->a, "orgs/%s/repos?type=all&" PAGE, r->name),
@@ -485,7 +505,5 @@ int await_reader_github(struct reader *r)
 		if (rc == 0)
 			rc = await_add_team(r, each);
 	convert_member_lists(r->teams);
-	if (rc == 0)
-		rc = await_add_people(r);
-	return rc == 0 && is_app(r) ? await_add_repository_teams(r) : rc;
+	return rc < 0 ? rc : is_app(r) ? await_add_repository_teams(r) : await_add_people(r);
 }

@@ -9,6 +9,7 @@ struct reader {
 	const struct forge *forge; /* NULL: `sync --url` */
 	const char *name;	   /* of the organization on the forge, percent-encoded */
 	json_t *subject;	   /* forge user IDs, by lower-case login */
+	json_t *users;		   /* see await_forge_read(); may be NULL */
 	/* The contents of the document: */
 	json_int_t id;	 /* of the organization; 0: unknown */
 	json_t *members; /* roles by login */

@@ -39,7 +39,7 @@ bool fetch_restrict(struct outgoing_request *request)
 /* Returns the response's status if it is at most `max_status`, and otherwise an error. */
 static int await_request(struct outgoing *client, struct arena *a,
 			 struct outgoing_request *request, int max_status, size_t max,
-			 struct slice *out, const char **why)
+			 struct slice *out, int64_t *retry_after, const char **why)
 {
 	struct outgoing_response *r;
 	int rc;
@@ -56,6 +56,8 @@ static int await_request(struct outgoing *client, struct arena *a,
 		rc = await_outgoing_body(r, max, out);
 	if (rc == -ECANCELED)
 		return rc;
+	if (rc == 0 && retry_after != NULL)
+		*retry_after = outgoing_retry_after(r);
 	if (rc == 0 && r->status <= max_status)
 		return r->status;
 	log_warn("outgoing request failed", "url=\"%s\" status=%d why=\"%s\"", request->url,
@@ -71,7 +73,7 @@ int await_fetch(struct outgoing *client, struct arena *a, const char *url, size_
 	struct outgoing_request request = {
 		.url = url, .headers = headers, .total_ms = FETCH_TIMEOUT_MS};
 	struct slice body;
-	int rc = await_request(client, a, &request, 200, max, &body, why);
+	int rc = await_request(client, a, &request, 200, max, &body, NULL, why);
 
 	if (rc == -ECANCELED)
 		return rc;
@@ -84,7 +86,8 @@ int await_fetch(struct outgoing *client, struct arena *a, const char *url, size_
 }
 
 int await_fetch_form(struct outgoing *client, struct arena *a, const char *url,
-		     const struct fetch_form *form, size_t max, struct slice *out)
+		     const struct fetch_form *form, size_t max, struct slice *out,
+		     int64_t *retry_after)
 {
 	static const char *const headers[] = {"Accept: application/json",
 					      "Content-Type: application/x-www-form-urlencoded",
@@ -98,5 +101,5 @@ int await_fetch_form(struct outgoing *client, struct arena *a, const char *url,
 					   .body = {form->body, strlen(form->body)}};
 	const char *why;
 
-	return await_request(client, a, &request, 499, max, out, &why);
+	return await_request(client, a, &request, 599, max, out, retry_after, &why);
 }

@@ -34,6 +34,8 @@ struct fetch_form {
 	int64_t timeout_ms;
 };
 
-/* POST: the status of the answer, if below 500, and its body as above. ERR_UNAVAILABLE. */
+/* POST: the response's status, its body as above, and its outgoing_retry_after().
+ * ERR_UNAVAILABLE. */
 int await_fetch_form(struct outgoing *client, struct arena *a, const char *url,
-		     const struct fetch_form *form, size_t max, struct slice *out) MUST_CHECK;
+		     const struct fetch_form *form, size_t max, struct slice *out,
+		     int64_t *retry_after) MUST_CHECK;

@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "proto/base/log.h"
+#include "proto/base/utf8.h"
 #include "proto/json/strict_json.h"
 #include "proto/oidc/jwt.h"
 
@@ -19,8 +21,8 @@ static const char *read_token(const json_t *json, const char *name, size_t max)
 
 struct endpoint_response endpoint_response_parse(struct arena *a, int status, struct slice body)
 {
-	struct endpoint_response r = {.status = status, .error = ""};
-	const char *why, *error;
+	struct endpoint_response r = {.status = status, .error = "", .limited = status == 429};
+	const char *why, *error, *text;
 	json_int_t seconds;
 	json_t *json;
 
@@ -29,6 +31,10 @@ struct endpoint_response endpoint_response_parse(struct arena *a, int status, st
 	error = read_token(json, "error", ERROR_MAX);
 	if (error != NULL && error[strspn(error, "abcdefghijklmnopqrstuvwxyz_")] == '\0')
 		r.error = error;
+	text = strict_json_text(json, "error_description");
+	text = text ?: strict_json_text(json, "message") ?: "";
+	escape_line(r.description, sizeof(r.description), text, strcspn(text, "\r\n"));
+	r.limited |= status == 403 && strstr(text, "rate limit") != NULL;
 	if (status != 200 || error != NULL)
 		return r;
 	r.id_token = read_token(json, "id_token", RESPONSE_MAX);
@@ -48,7 +54,7 @@ bool endpoint_refused_grant(const struct endpoint_response *r)
 
 	for (size_t i = 0; i < countof(refusals); i++)
 		if (strcmp(r->error, refusals[i]) == 0)
-			return r->status != 429;
+			return !r->limited;
 	return false;
 }
 
@@ -60,6 +66,7 @@ int await_token_endpoint(struct outgoing *client, struct arena *a,
 	const char *secret = uri_escape(a, endpoint->client_secret, "");
 	struct fetch_form form = {.body = grant, .timeout_ms = endpoint->timeout_ms};
 	struct slice body;
+	int64_t retry_after = -1;
 	int status;
 
 	if (*secret == '\0') {
@@ -71,9 +78,14 @@ int await_token_endpoint(struct outgoing *client, struct arena *a,
 		form.user = id;
 		form.password = secret;
 	}
-	status = await_fetch_form(client, a, endpoint->url, &form, RESPONSE_MAX, &body);
-	if (status < 0)
-		return status;
-	*out = endpoint_response_parse(a, status, body);
-	return 0;
+	status = await_fetch_form(client, a, endpoint->url, &form, RESPONSE_MAX, &body,
+				  &retry_after);
+	*out = status < 0 ? (struct endpoint_response){.error = ""}
+			  : endpoint_response_parse(a, status, body);
+	out->retry_after = retry_after;
+	out->limited |= status == 403 && retry_after >= 0;
+	if (status < 500)
+		return status < 0 ? status : 0;
+	log_warn("outgoing request failed", "url=\"%s\" status=%d", endpoint->url, status);
+	return ERR_UNAVAILABLE;
 }

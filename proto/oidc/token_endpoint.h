@@ -20,6 +20,9 @@ struct token_endpoint {
 struct endpoint_response {
 	int status;
 	const char *error;	    /* an error code that is safe to show, or "" */
+	char description[400];	    /* the first line of the provider's message, escaped */
+	bool limited;		    /* the error is a rate limit */
+	int64_t retry_after;	    /* seconds; negative: not given */
 	const char *id_token;	    /* NULL: none */
 	const char *access_token;   /* NULL: none */
 	const char *refresh_token;  /* NULL: none */
@@ -28,7 +31,7 @@ struct endpoint_response {
 };
 
 /* `grant` is the form-encoded grant. Returns ERR_UNAVAILABLE for a timeout or a status from
- * 500, with the reason in the log. */
+ * 500, with the reason in the log; *out is set then too, with the status 0 for no response. */
 int await_token_endpoint(struct outgoing *client, struct arena *a,
 			 const struct token_endpoint *endpoint, const char *grant,
 			 struct endpoint_response *out) MUST_CHECK;

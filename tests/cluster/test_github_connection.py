@@ -146,7 +146,7 @@ def test_connect_sets_up_the_organization_and_its_jobs(cluster, github, packhous
             "repository_owner_id": str(github.id_of("organization")), "repository": f"{github.name}/*"}}]
     ok(cluster.admin("GET", f"orgs/{github.name.lower()}"), 200)
     second = github.another(unique("second")).name
-    admin("github", "connect", github.name, second, "--no-ci")
+    assert f"workflows of {github.name} can still push" in admin("github", "connect", github.name, second, "--no-ci")
     assert len(rules()) == 1 and second in admin("github", "test")
     admin("github", "connect", github.name, second)
     assert re.search(f"keep their roles in {second}.*its jobs will be deleted.*--yes",
@@ -242,7 +242,7 @@ def test_only_active_members_sign_in(cluster, connected):
                      (200, {**membership, "more": [0] * 30000}), (200, {**membership, "more": "x" * 2 ** 20})):
         connected.odd = lambda path, query, response=response: response if "/memberships/" in path else None
         refusal(login, 503)
-    assert sum(path.endswith(f"/memberships/{login}") for path in connected.asked) == 4  # no retries
+    assert sum(path.endswith(f"/memberships/{login}") for path in connected.asked) == 5  # only 503 is retried
     assert "/elsewhere" not in connected.asked
     for name in login, stranger:
         ok(cluster.admin("GET", f"users/{name}"), 404)
@@ -269,8 +269,43 @@ def test_sign_in_shows_what_github_said(cluster, connected):
     connected.signed_in(cluster, login)
 
 
+def test_refusals_of_the_code_and_of_the_user_show_their_message(cluster, connected):
+    login, busy = new_member(connected), {"message": "Slow down"}
+    for end, response, status, text in (
+            ("/access_token", (429, busy), 503, '"Slow down"; try again'),
+            ("/access_token", (403, busy, {"Retry-After": "60"}), 503, '"Slow down"; try again'),
+            ("/access_token", (500, busy, {"Retry-After": "60"}), 503, '"Slow down"; try again'),
+            ("/access_token", (200, {"error": "x", "error_description": "Bad\x1b" + "x" * 999}), 403, "Bad\\u001"),
+            ("/user", (403, {"message": "Your account was suspended"}), 403, "was suspended")):
+        connected.odd = lambda path, _query, end=end, response=response: response if path.endswith(end) else None
+        shown = ok(connected.sign_in(Browser(cluster), login), status).text
+        assert text in shown and len(shown) < 700 and ("try again" in shown) == (status == 503)
+
+
 @pytest.mark.large
-@pytest.mark.parametrize("end", ["/members", "/memberships/founder", "/organization-roles"])
+def test_one_temporary_error_fails_no_sign_in_or_test(cluster, connected):
+    login, faults = new_member(connected), {}
+    connected.odd = lambda path, _query: faults.pop(path.rpartition("/")[2], None)
+    faults.update({"access_token": (403, {}, {"Retry-After": "1"}), "user": (504, {})})
+    connected.signed_in(cluster, login)
+    faults.update({"access_token": (500, {}), "app": (500, {})})
+    assert problems(cluster, {}) == "" and not faults
+
+
+def test_no_sign_in_lifts_the_block_of_a_suspended_user(cluster, connected):
+    browser = connected.signed_in(cluster, login := new_member(connected))
+    sync = "sync", "--forges", "--org", connected.name.lower()
+    connected.gone.add(login)
+    cluster.metadb(*sync)
+    assert "suspended" in ok(connected.sign_in(Browser(cluster), login), 403).text
+    ok(browser.call("GET", "user"), 401)
+    connected.gone.clear()
+    cluster.metadb(*sync)
+    assert login_of(connected.signed_in(cluster, login)) == login
+
+
+@pytest.mark.large
+@pytest.mark.parametrize("end", ["/members", "/memberships/founder", "/users/founder", "/organization-roles"])
 def test_the_test_makes_the_requests_of_sync_and_sign_in(cluster, github, end):
     github.odd = lambda path, _query: (403, {"message": "an IP allow list is on"}) if path.endswith(end) else None
     assert "status 403 (an IP allow list is on)" in problems(cluster, github.settings())
@@ -286,11 +321,19 @@ def test_sign_in_ends_at_the_renewal_limit(cluster, connected, admin):
     assert str(7 * 86400) in admin("github", "connect", "--max-age", "7d")
     wait_for("the sign-in does not end", lambda: browser.call("GET", "user").status_code == 401)
     assert login_of(connected.signed_in(cluster, login)) == login
+    assert not cluster.query("SELECT * FROM sign_ins_due() JOIN account ON id = account_id WHERE login = %s", login)
 
 
 def test_enterprise_has_its_own_issuer(cluster, connected, admin):
     """See github/docs, actions/reference/security/oidc."""
     issuer, audience = f"{connected.url}/_services/token/acme-inc", urlsplit(cluster.url()).netloc
+
+    def trusted():
+        return [url for url, in cluster.query("SELECT url FROM issuer WHERE starts_with(url, %s) AND rules <> '[]'",
+                                              f"{connected.url}/_services")]
+
+    ok(cluster.admin("PUT", PATH, connected.settings(ci=True)), 200)
+    assert "check the enterprise's name" in admin("github", "connect", "--enterprise", "acme-ink", status=1)
     with contextlib.closing(Issuer([Key("ES256", "key")])) as keys:
         token = keys.token(iss=issuer, aud=audience, repository=f"{connected.name}/app", repository_id="7",
                            repository_owner_id=str(connected.id_of("organization")))
@@ -298,10 +341,13 @@ def test_enterprise_has_its_own_issuer(cluster, connected, admin):
         admin("github", "connect", "--enterprise", "acme-inc")
         cluster.query("UPDATE issuer SET jwks = %s WHERE url = %s", json.dumps(keys.jwks()), issuer)
     ok(exchange(cluster, token), 200)
-    shown = ok(cluster.admin("PUT", PATH, connected.settings()), 200).json()
+    assert trusted() == [issuer]
+    shown = ok(cluster.admin("PUT", PATH, connected.settings(ci=False)), 200).json()
     assert (shown["enterprise"], shown["ci_organizations"]) == ("acme-inc", [connected.name])
     admin("github", "connect", "--enterprise", "none", "--no-ci")
     assert ok(cluster.admin("GET", PATH), 200).json()["enterprise"] is None
+    assert trusted() == [] and not cluster.query(
+        "SELECT 1 FROM token t JOIN issuer i ON i.id = t.issuer_id WHERE i.url = %s AND revoked_at IS NULL", issuer)
 
 
 def test_members_have_no_base_permission_until_it_is_known(cluster, github):

@@ -313,9 +313,36 @@ def test_suspended_members_are_blocked(app):
     app.cluster.query("UPDATE github_app SET api_url = api_url || '/api/v3'")
     app.sync()
     github.suspend_managed_user("b")
-    github.gone.add("c")
+    members, shares = world.members(), world.shares("web")
+    github.gone |= {"boss", "c"}
+    assert len(app.sync("--dry-run")) == 3 and app.blocked() == ""
+    assert f"remove sign-in {world.c}: GitHub has suspended the user" in app.sync()
+    assert app.blocked() == "bc" and not works(app.cluster, world.owner.token) and app.sync() == []
+    github.gone.clear()
     app.sync()
-    assert app.blocked() == "bc" and {world.b, world.c, odd} & set(world.members()) == {odd}
+    assert app.blocked() == "bc"
+    app.sign_in("boss", world.owner.login, "admin")
+    assert (world.members(), world.shares("web")) == (members, shares)
+
+
+def test_suspension_waits_for_nothing(app):
+    world, github = app.world, app.github
+    app.sync()
+    github.suspend_managed_user("a")
+    github.members = github.members[:3]
+    with pytest.raises(Failed, match="confirmation is required"):
+        app.sync()
+    assert app.blocked() == "a"
+    # An earlier end by age does not shield the user, and a failed read lifts no suspension.
+    app.cluster.query("UPDATE account_identity SET ended_at = now() WHERE issuer_id = %s AND subject = %s",
+                      app.issuer, str(github.id_of("b")))
+    github.suspend_managed_user("b")
+    for end in "/repos", "/members":
+        github.odd = lambda path, _query, end=end: (501, {}) if path.endswith(end) else None
+        with pytest.raises(Failed, match="status 501"):
+            app.sync()
+        assert app.blocked() == "ab" and world.a in world.members()
+        assert app.cluster.query("SELECT cardinality(suspended) FROM github_organization") == [(2,)]
 
 
 def test_organization_roles_reach_all_repositories(app):

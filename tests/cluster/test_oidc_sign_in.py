@@ -316,6 +316,12 @@ def test_tokens_that_are_not_believed(cluster, provider, key):
         "subject_token_type": "urn:ietf:params:oauth:token-type:id_token"}).status_code == 400
 
 
+def test_refused_code_shows_the_description(cluster, provider):
+    newcomer(cluster, provider)
+    provider.spoil = lambda _: (400, b'{"error": "invalid_grant", "error_description": "Blocked.\\r\\nTrace ID: 1"}')
+    told(Browser(cluster).sign_in(provider), 403, "invalid_grant (Blocked.)")
+
+
 @pytest.mark.parametrize("said", [
     (200, b"x" * 70000), (200, b"{}"), (200, b""), (200, b"[]"), (200, b'{"id_token": 7}'), (500, b"{}"), (204, b""),
     (302, b""), (200, b'{"id_token": "a.b.c", "id_token": "a.b.c"}'), (200, b'{"id_token": "' + b"[" * 40 + b'"')])

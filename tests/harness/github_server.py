@@ -23,6 +23,7 @@ from .registry import ok
 from .run import assert_installed
 
 CLIENT_SECRET = "a secret of the App/+"
+ENTERPRISE_ISSUER = "/_services/token/acme-inc"
 
 
 class GitHubServer(GitHubApp):
@@ -66,6 +67,8 @@ class GitHubServer(GitHubApp):
     def authorize(self, path, query, token):
         if path == "/login/oauth/access_token":
             return 200, self.exchange(dict(parse_qsl(query["POST"].decode()))), {}
+        if path == f"{ENTERPRISE_ISSUER}/.well-known/openid-configuration":
+            return 200, {"issuer": self.url + ENTERPRISE_ISSUER}, {}
         login = self.user_tokens.get(token)
         if login is None:
             return super().authorize(path, query, token)
@@ -132,6 +135,8 @@ class Emulator(Issuer):
                           ref="refs/heads/master")
 
     def answer(self, request):
+        if request.path.startswith(ENTERPRISE_ISSUER):
+            return send(request, 200, {"issuer": self.url + ENTERPRISE_ISSUER})
         if request.path.startswith(self.ACTIONS):
             request.path = request.path.removeprefix(self.ACTIONS)
             return super().answer(request)

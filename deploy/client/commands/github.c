@@ -153,7 +153,14 @@ void github_connect(void)
 	json_object_set(body, "ci",
 			json_boolean((operand(0) != NULL || option("--enterprise") != NULL) &&
 				     option("--no-ci") == NULL));
-	show_connection(request("PUT", GITHUB, body));
+	result = request("PUT", GITHUB, body);
+	show_connection(result);
+	if (option("--no-ci") != NULL &&
+	    json_array_size(member(result, "ci_organizations")) > 0)
+		notice("--no-ci deletes no rule, so the workflows of %s can still push. To "
+		       "stop that, find the issuer with `packhouse issuer list`, and delete "
+		       "the rule with `packhouse issuer set ID --rules FILE`.",
+		       as_enumeration(member(result, "ci_organizations")));
 }
 
 void github_disconnect(void)

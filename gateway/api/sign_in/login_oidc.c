@@ -600,11 +600,11 @@ int login_oidc_callback(struct request *rq)
 		await_audit_failure(rq, &i, strict_json_text(t.claims, "sub"), "not_member");
 		return login_github_refuse_stranger(rq, t.claims, user.message);
 	}
-	if (rc == ERR_UNAVAILABLE && user.message != NULL)
+	if (rc == -EAGAIN || (rc == ERR_UNAVAILABLE && user.message != NULL))
 		return reply_error_by_kind(rq, UNAVAILABLE,
-					   "[github_unavailable detail] "
-					   "GitHub responds: \"%s\"; try again later",
-					   user.message);
+					   "[oidc_unavailable issuer detail] "
+					   "%s responds: \"%s\"; try again later",
+					   s.github ? "GitHub" : i.url, user.message ?: why);
 	if (rc == ERR_DENIED)
 		await_audit_failure(rq, &i, NULL, "invalid_token");
 	if (rc == ERR_DENIED)

@@ -7,6 +7,8 @@ export const texts = {
 		[/^(\S+) responded with the status (\d+);.*/, "$1 返回了状态码 $2。请检查 URL 和 App ID。"],
 		[/^GitHub did not accept the client ID.*\(status (.*)\);.*/, "GitHub 不接受此客户端 ID 和客户端密钥（状态码 $1）。请在 App 的设置中复制 ID 并生成密钥。"],
 		[/^GitHub did not accept the App ID.*/, "GitHub 不接受此 App ID 和私钥。请确认两者属于同一个 App，且本服务器的时钟正确。"],
+		[/^(\S+) responds: "(.*)"; try again later$/, "$1 的响应为：“$2”。请稍后重试。"],
+		[/^the enterprise's issuer .* is unusable \((.*)\);.*/, "无法使用企业的 GitHub Actions 签发者（$1）。请检查企业名称，并确认该企业有自己的签发者。"],
 		[/^the client ID is not that of the App (\d+)$/, "此客户端 ID 不属于 App $1。"],
 		[/^the name (\S+) belongs to another organization \(ID (\d+)\).*/, "名称 $1 属于另一个组织（ID $2）。请更正 ID，或在拥有该 ID 的组织中安装 App。"],
 		[/^the App is not installed in (\S+); install it at (\S+)$/, "$1 尚未安装此 App。请在 $2 安装。"],

@@ -125,6 +125,11 @@ const char *fetch_error(const struct fetch *f)
 	return f->why;
 }
 
+bool fetch_is_server(const struct fetch *f)
+{
+	return strstr(f->url, "/api/v3") != NULL;
+}
+
 const char *fetch_message(const struct fetch *f)
 {
 	return f->response.message;
@@ -331,7 +336,7 @@ int await_fetch_url(struct fetch *f, const char *url, const char *etag)
 	for (int i = 1;; i++) {
 		int status = await_get_settled(f, url, etag), rc;
 		const char *message = f->response.message;
-		bool again = f->interactive ? i == 1 && f->response.limited : i < TRIES;
+		bool again = f->interactive ? i == 1 : i < TRIES;
 
 		if (status == 401 && f->app.key != NULL) {
 			rc = await_fetch_renew_token(f);

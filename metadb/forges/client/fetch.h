@@ -44,6 +44,8 @@ void fetch_begin(struct fetch *f);
 void fetch_wait_for_limits(struct fetch *f);
 /* The reason for the last failure, as one line. Valid until the next call. */
 const char *fetch_error(const struct fetch *f);
+/* Whether the URL is that of a GitHub Enterprise Server's API. */
+bool fetch_is_server(const struct fetch *f);
 /* The server's own `message` in the last response, if that was an error; otherwise "". */
 const char *fetch_message(const struct fetch *f);
 /*

@@ -176,6 +176,11 @@ int await_fetch_try_installation(struct fetch *app, struct arena *a, const json_
 			f, a,
 			arena_printf(a, "%s/memberships/%s", org, uri_escape(a, login, "")),
 			&found);
+	if (rc == 0 && login != NULL && fetch_is_server(f)) {
+		rc = await_fetch_object(
+			f, a, arena_printf(a, "users/%s", uri_escape(a, login, "")), &found);
+		rc = rc == ERR_NOT_FOUND ? 0 : rc;
+	}
 	if (rc == 0 && fetch_sees_roles(installation))
 		rc = await_fetch_roles(f, a, org, &found);
 	app->response = f->response;

@@ -27,7 +27,8 @@ struct reading {
 	bool foreign;	     /* see struct sync */
 	const char *read_at; /* for an App: see await_sync_offboard() */
 	json_t *document;
-	json_t *old_names; /* see struct sync */
+	json_t *old_names, *github_users; /* see struct sync */
+	size_t blocked;			  /* suspended users, in all reads so far */
 };
 
 struct compare_mode {
@@ -119,6 +120,7 @@ static int await_compare(struct reading *r, const struct compare_mode *compare_m
 			 .warnings = json_object(),
 			 .old_names = r->old_names,
 			 .user_names = json_object(),
+			 .github_users = r->github_users,
 			 .external_names = json_object(),
 			 .email = json_object(),
 			 .tell = compare_mode->silent ? ignore_report : r->w->report,
@@ -181,15 +183,39 @@ static int await_check_id(struct reading *r, int64_t id, struct forge_sync_resul
 	return rc < 0 ? rc : ERR_CONFLICT;
 }
 
+/* A suspension is GitHub's own statement, so it needs no second read and no confirmation. */
+static int await_block_suspended(struct reading *r, bool complete)
+{
+	struct sync s = {.db = r->w->db,
+			 .options = &(struct sync_options){.dry_run = r->w->dry_run},
+			 .arena = r->arena,
+			 .github_users = r->github_users,
+			 .tell = r->w->report,
+			 .tell_arg = r->w->arg};
+	int rc = 0;
+
+	if (r->w->forge->app_id != 0 && !(r->w->dry_run && r->blocked > 0))
+		rc = await_sync_suspensions(&s, r->organization, complete);
+	r->blocked += s.removed;
+	return rc;
+}
+
 static int await_read(struct reading *r, struct forge_sync_result *out)
 {
 	json_t *organizations = json_array();
-	int rc;
+	int rc, stored;
 
 	fetch_begin(r->w->fetch);
-	rc = await_forge_read(r->w->fetch, r->arena, r->w->forge, organizations);
+	r->github_users = arena_own_json(r->arena, json_object());
+	rc = await_forge_read(r->w->fetch, r->arena, r->w->forge, organizations,
+			      r->github_users);
 	r->document = json_pack("{s:i, s:o}", "format", 1, "organizations", organizations);
 	arena_own_json(r->arena, r->document);
+	stored = await_block_suspended(r, rc == 0);
+	if (stored < 0) {
+		out->why = err_text(stored);
+		return stored;
+	}
 	if (rc == 0)
 		return await_check_id(r, row_int(json_array_get(organizations, 0), "forge_id"),
 				      out);
@@ -260,6 +286,7 @@ static int await_read_and_apply(struct arena *a, struct reading *r,
 	} else {
 		*out = plan;
 	}
+	out->removed += r->blocked;
 	out->members = plan.members;
 	out->grants = plan.grants;
 	out->held = rc == 0 && needs_confirmation(r->w, &plan);

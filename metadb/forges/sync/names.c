@@ -18,13 +18,12 @@
 #include "proto/json/json_arena.h"
 #include "proto/model/name.h"
 
-constexpr size_t HASH_DIGITS_MIN = 20; /* GitHub does not document the length */
-
 struct names {
 	struct sync *s;
 	json_t *login;	  /* by name, or id at a forge; "": a conflict, "?…": they wait */
 	json_t *reserved; /* names that lead to the account of a user who is known by ID */
 	json_t *derived;  /* the logins of those names in the document that are not logins */
+	json_t *blockable; /* the IDs of the users who sign in through the GitHub App */
 };
 
 static const char *text_of(const json_t *object, const char *key)
@@ -148,6 +147,8 @@ static int await_match_ids(struct names *n, struct wanted_roles *roles)
 		if (*forge->issuer != '\0')
 			rc = await_identity_login(n->s->db, n->s->arena, forge->issuer,
 						  one->subject, &found);
+		if (rc == 0 && forge->app_id != 0)
+			json_object_set_new(n->blockable, one->subject, json_true());
 		if (rc == 0)
 			name = found;
 		else if (rc == ERR_NOT_FOUND && name != NULL &&
@@ -230,18 +231,15 @@ static int await_learn_at_forge(struct names *n, const char *key, const struct w
 	return rc == ERR_NOT_FOUND && !reserved ? await_tell_unmatched(n, one) : 0;
 }
 
-/*
- * GitHub keeps a suspended managed user as a member, and only replaces the name with a hash,
- * which may be followed by _ and the enterprise's code. A user who has always had such a name
- * has it in this registry too.
- */
-static bool is_suspended(const struct names *n, const char *name, const char *login)
+/* A suspended GitHub user whom no App can block loses the roles instead. */
+static bool loses_roles(const struct names *n, const char *subject, const char *login)
 {
-	size_t digits = strspn(name, "0123456789abcdef");
+	const json_t *state = json_object_get(n->s->github_users, subject);
+	const char *hash = json_string_value(state);
 
-	return n->s->forge != NULL && n->s->forge->kind == FORGE_GITHUB && *login != '?' &&
-	       digits >= HASH_DIGITS_MIN && (name[digits] == '_' || name[digits] == '\0') &&
-	       strncmp(name, login, digits) != 0;
+	return *login != '?' && json_object_get(n->blockable, subject) == NULL &&
+	       (json_is_true(state) ||
+		(hash != NULL && strncmp(login, hash, strlen(hash)) != 0));
 }
 
 /* The first address that the document gives for somebody counts. */
@@ -272,15 +270,12 @@ static int await_roles(struct names *n, struct wanted_roles *roles)
 		login = text_of(n->login, key);
 		if (rc < 0 || login == NULL) /* NULL: it is no text that JSON could have */
 			return rc;
-		if (is_suspended(n, one->name, login)) {
+		if (loses_roles(n, one->subject, login)) {
 			if (roles == &n->s->wanted.organization[0].members)
-				sync_report(n->s, SYNC_WAIT,
-					    "user %s: counts as suspended, because GitHub has "
-					    "replaced the name with a hash; if the user has "
-					    "chosen %s, rename the account to it",
-					    login, one->name);
+				sync_report(n->s, SYNC_WAIT, "user %s: %s", login,
+					    sync_suspension_text(json_is_string(json_object_get(
+						    n->s->github_users, one->subject))));
 			login = arena_printf(n->s->arena, "?%s", one->name);
-			one->subject = NULL; /* for await_sync_offboard(), no member */
 		}
 		if (*login == '?') {
 			one->name_conflict = true;
@@ -320,7 +315,7 @@ static int await_all_roles(struct names *n,
 
 int await_sync_resolve_names(struct sync *s)
 {
-	struct names n = {s, json_object(), json_object(), json_object()};
+	struct names n = {s, json_object(), json_object(), json_object(), json_object()};
 	int rc = await_all_roles(&n, await_note_derived);
 
 	if (rc == 0 && s->forge != NULL)
@@ -330,5 +325,6 @@ int await_sync_resolve_names(struct sync *s)
 	json_decref(n.login);
 	json_decref(n.reserved);
 	json_decref(n.derived);
+	json_decref(n.blockable);
 	return rc;
 }

@@ -1,7 +1,7 @@
 /*
  * Records the members of an organization that a GitHub App syncs, and ends the sign-in of each
- * user who is no longer in any organization of that App. This does not depend on memberships in
- * the registry: the last owner keeps one, and a user can give one up.
+ * user who is suspended or no longer in any organization of that App. This does not depend on
+ * memberships in the registry: the last owner keeps one, and a user can give one up.
  */
 #include "metadb/accounts/forges.h"
 #include "metadb/core/query.h"
@@ -14,8 +14,7 @@ static json_t *members_of(struct arena *a, const struct wanted_organization *w)
 	json_t *members = arena_own_json(a, json_object());
 
 	for (size_t i = 0; i < w->members.count; i++)
-		if (w->members.at[i].subject != NULL)
-			json_object_set_new(members, w->members.at[i].subject, json_object());
+		json_object_set_new(members, w->members.at[i].subject, json_object());
 	for (size_t i = 0; i < w->repositories; i++) {
 		const struct wanted_roles *people = &w->repository[i].people;
 		const char *id = arena_printf(a, "%lld", (long long)w->repository[i].forge_id);
@@ -25,6 +24,26 @@ static json_t *members_of(struct arena *a, const struct wanted_organization *w)
 					    json_integer(people->at[k].role));
 	}
 	return members;
+}
+
+const char *sync_suspension_text(bool hashed)
+{
+	return hashed ? "GitHub has suspended the user, whose name there is now a hash; if the "
+			"user has chosen that name, rename the account to it"
+		      : "GitHub has suspended the user";
+}
+
+int await_sync_suspensions(struct sync *s, int64_t organization, bool complete)
+{
+	json_t *blocked = NULL, *each;
+	size_t i;
+	int rc = await_github_suspensions_store(s->db, s->arena, organization, s->github_users,
+						complete, s->options->dry_run, &blocked);
+
+	json_array_foreach(blocked, i, each)
+		sync_report(s, SYNC_REMOVE, "sign-in %s: %s", row_text(each, "login"),
+			    sync_suspension_text(row_bool(each, "hashed")));
+	return rc;
 }
 
 int await_sync_offboard(struct sync *s, int64_t organization, const char *read_at)

@@ -54,6 +54,7 @@ struct sync {
 	json_t *warnings; /* lines of SYNC_SKIP and SYNC_WARNING, as keys; may be NULL */
 	/* organization_forge.user_names, as stored and as of this sync; NULL without a forge */
 	json_t *old_names, *user_names;
+	json_t *github_users; /* see await_forge_read(); may be NULL */
 	void (*tell)(void *arg, enum sync_kind kind, const char *line); /* NULL: printed */
 	void *tell_arg;
 	struct arena *arena;
@@ -103,6 +104,10 @@ bool sync_should_remove(struct sync *s, bool followed);
 /* Removes the rows of a person or team that is gone, so that a dry run goes on as if. */
 void sync_drop_row(struct role_rows *rows, int64_t id);
 
+/* For a GitHub App: blocks the suspended ones of s->github_users. complete: the read succeeded.
+ */
+int await_sync_suspensions(struct sync *s, int64_t organization, bool complete) MUST_CHECK;
+const char *sync_suspension_text(bool hashed);
 /* For a GitHub App, before await_sync_organization(). read_at: await_github_read_begin(). */
 int await_sync_offboard(struct sync *s, int64_t organization, const char *read_at) MUST_CHECK;
 

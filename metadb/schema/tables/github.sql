@@ -16,6 +16,7 @@ CREATE TABLE github_organization (
 	name text COLLATE "C" NOT NULL,	-- on GitHub, where another organization can take it after a rename
 	github_id bigint NOT NULL CHECK (github_id > 0),
 	original_name text COLLATE "C",	-- after a rename, the name that was connected; CI rules may use it
+	suspended text[] NOT NULL DEFAULT '{}',	-- the subjects of the identities whose users GitHub has suspended
 	UNIQUE (issuer_id, github_id)
 );
 

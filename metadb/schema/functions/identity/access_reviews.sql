@@ -2,7 +2,8 @@
 -- that return sets are inlined, so a condition on account_id reads only that account's rows.
 
 -- The users who must sign in again although no provider has refused them, and by when: after the upgrade that
--- introduced a limit, because their issuer renews sign-ins but cannot renew theirs, or a week before the limit.
+-- introduced a limit, because their issuer renews sign-ins but cannot renew theirs, or a week before the limit, but
+-- only in its last quarter.
 CREATE OR REPLACE FUNCTION sign_ins_due() RETURNS TABLE (account_id bigint, due_at timestamptz)
 LANGUAGE sql STABLE AS $$
 	SELECT b.account_id, b.starts_at FROM account_block b WHERE b.starts_at > now()
@@ -10,7 +11,8 @@ LANGUAGE sql STABLE AS $$
 	SELECT i.account_id, least(greatest(renewal_limit_at(i, s), r.due_at), coalesce(i.verified_at, i.created_at)
 		+ (SELECT make_interval(secs => p.max_sign_in_age) FROM sign_in_policy p)) FROM identity_renewal r
 	JOIN account_identity i ON i.id = r.identity_id JOIN issuer_sign_in s ON s.issuer_id = r.issuer_id
-	WHERE (s.renewal AND r.refresh_token = '' OR renewal_limit_at(i, s) < now() + interval '168 hours'
+	WHERE (s.renewal AND r.refresh_token = ''
+		OR renewal_limit_at(i, s) < now() + least(168 * 3600, s.renewal_limit / 4) * interval '1 second'
 		OR r.issuer_id = ANY (ARRAY(SELECT x.id FROM issuer x WHERE NOT x.enabled)))
 	AND NOT EXISTS (SELECT FROM account_identity n JOIN issuer x ON x.id = n.issuer_id AND x.enabled
 		WHERE n.account_id = i.account_id AND n.ended_at IS NULL AND n.id <> i.id

@@ -20,23 +20,31 @@ LANGUAGE sql STABLE AS $$
 	SELECT p_rule IN (github_ci_rule(g.github_id, g.name), github_ci_rule(g.github_id, g.original_name))
 $$;
 
--- Runs when an organization leaves the connection, or the connection ends. Deletes the rule that connecting added, and
--- revokes the tokens of running jobs unless another rule names the organization.
-CREATE OR REPLACE FUNCTION github_ci_distrust() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
+-- Deletes the rule that connecting added from all issuers but those with the URL p_except, which may be NULL. Revokes
+-- the tokens of running jobs unless another rule of their issuer names the organization.
+CREATE OR REPLACE FUNCTION github_ci_rule_delete(who actor, g github_organization, p_except text)
+RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
 	i issuer;
 BEGIN
-	FOR i IN SELECT * FROM issuer x WHERE EXISTS (SELECT FROM github_ci_rules(x, OLD.github_id) r
-		WHERE github_ci_rule_added(OLD, r)) ORDER BY x.id FOR NO KEY UPDATE
+	FOR i IN SELECT * FROM issuer x WHERE x.url IS DISTINCT FROM p_except
+		AND EXISTS (SELECT FROM github_ci_rules(x, g.github_id) r WHERE github_ci_rule_added(g, r))
+		ORDER BY x.id FOR NO KEY UPDATE
 	LOOP
 		i.rules := (SELECT coalesce(jsonb_agg(e.rule ORDER BY e.place), '[]')::text
 			FROM jsonb_array_elements(i.rules::jsonb) WITH ORDINALITY e (rule, place)
-			WHERE NOT github_ci_rule_added(OLD, e.rule));
-		PERFORM issuer_update(NULL, i.id, i.version, jsonb_build_object('rules', i.rules));
+			WHERE NOT github_ci_rule_added(g, e.rule));
+		PERFORM issuer_update(who, i.id, i.version, jsonb_build_object('rules', i.rules));
 		UPDATE token t SET revoked_at = now() WHERE t.issuer_id = i.id AND t.expires_at > now()
-		AND t.account_id = OLD.organization_id AND t.revoked_at IS NULL
-		AND NOT EXISTS (SELECT FROM github_ci_rules(i, OLD.github_id));
+		AND t.account_id = g.organization_id AND t.revoked_at IS NULL
+		AND NOT EXISTS (SELECT FROM github_ci_rules(i, g.github_id));
 	END LOOP;
+END $$;
+
+-- Runs when an organization leaves the connection, or the connection ends.
+CREATE OR REPLACE FUNCTION github_ci_distrust() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT AS $$
+BEGIN
+	PERFORM github_ci_rule_delete(NULL, OLD, NULL);
 	RETURN NULL;
 END $$;
 
@@ -170,6 +178,8 @@ BEGIN
 	SET client_id = excluded.client_id, client_secret = coalesce(p_secret, s.client_secret), updated_at = now(),
 		renewal_limit = CASE WHEN p ? 'renewal_limit' THEN excluded.renewal_limit ELSE s.renewal_limit END;
 	PERFORM renewal_limits_start(s) FROM issuer_sign_in s WHERE s.issuer_id = it;
+	PERFORM github_ci_rule_delete(who, c, p ->> 'ci_issuer') FROM github_organization c, github_app a
+	WHERE p ? 'enterprise' AND a.enterprise IS DISTINCT FROM p ->> 'enterprise';
 	INSERT INTO github_app AS a (issuer_id, api_url, app_id, private_key, enterprise)
 	VALUES (it, p ->> 'api_url', (p -> 'app_id')::bigint, coalesce(p_key, ''), p ->> 'enterprise')
 	ON CONFLICT (issuer_id) DO UPDATE SET app_id = excluded.app_id, private_key = coalesce(p_key, a.private_key),

@@ -31,6 +31,36 @@ BEGIN
 	END IF;
 END $$;
 
+-- Records who is suspended on GitHub, ends their sign-ins, and returns the accounts that this blocks. p_users is
+-- described at await_forge_read(). Unless it is complete, the users whom it omits keep their state.
+CREATE OR REPLACE FUNCTION github_suspensions_store(p_organization bigint, p_users jsonb, p_complete boolean,
+	p_dry_run boolean)
+RETURNS TABLE (login text, hashed boolean) LANGUAGE plpgsql AS $$
+DECLARE
+	subjects text[] := '{}';
+	one record;
+BEGIN
+	PERFORM FROM github_organization WHERE organization_id = p_organization AND NOT p_dry_run FOR NO KEY UPDATE;
+	FOR one IN SELECT i.id, i.subject, a.login, u.value <> 'true' AS hashed,
+			i.ends_delegations AND EXISTS (SELECT FROM account_block b WHERE b.account_id = a.id) AS blocked
+		FROM github_organization g, jsonb_each_text(p_users) u
+		JOIN account_identity i ON i.subject = u.key JOIN account a ON a.id = i.account_id
+		WHERE g.organization_id = p_organization AND i.issuer_id = g.issuer_id AND a.deleted_at IS NULL
+		AND (u.value = 'true' OR u.value <> 'false' AND NOT starts_with(a.login, u.value)) ORDER BY i.id
+	LOOP
+		subjects := subjects || one.subject;
+		CONTINUE WHEN one.blocked;
+		RETURN QUERY SELECT one.login::text COLLATE "default", one.hashed;
+		CONTINUE WHEN p_dry_run;
+		-- A sign-in that has already ended may have left the account or its delegations active.
+		UPDATE account_identity SET ended_at = NULL WHERE id = one.id AND ended_at IS NOT NULL;
+		PERFORM identity_sign_in_end(one.id, 'github_suspended');
+	END LOOP;
+	UPDATE github_organization g
+	SET suspended = subjects || ARRAY(SELECT s FROM unnest(g.suspended) s WHERE NOT p_complete AND NOT p_users ? s)
+	WHERE g.organization_id = p_organization AND NOT p_dry_run AND g.suspended || subjects <> '{}';
+END $$;
+
 -- p_keep: the sync's removals await confirmation.
 CREATE OR REPLACE FUNCTION github_members_store(p_organization bigint, p_members jsonb, p_read_at timestamptz,
 	p_keep boolean)

@@ -496,6 +496,14 @@ BEGIN
 			PERFORM outside_name_note(who, i.account_id, outside);
 		END IF;
 	END IF;
+	-- While GitHub suspends the user, no provider's sign-in lifts the block.
+	IF EXISTS (SELECT FROM github_organization g JOIN account_identity o USING (issuer_id)
+			WHERE o.account_id = i.account_id AND o.subject = ANY (g.suspended))
+			AND (account_state(i.account_id)).state <> 'active' THEN
+		status := :IDENTITY_SUSPENDED;
+		login := (SELECT a.login FROM account a WHERE a.id = i.account_id);
+		RETURN;
+	END IF;
 	-- Another subject of this issuer has used the account in the meantime, and has lost access.
 	IF EXISTS (SELECT FROM account_identity o WHERE o.account_id = i.account_id AND o.issuer_id = which
 			AND o.last_used_at > coalesce(i.last_used_at, i.created_at))
