@@ -44,7 +44,8 @@ def org(cluster):
     org.owner.do("PUT", f"{org.path}/policy/blocks/{digest_of(images['blocked'])}", {"reason": REASON})
     org.owner.do("PUT", f"{org.path}/policy", {
         "mode": "enforce", "vulnerabilities": {"severity": "critical"},
-        "exceptions": [{"digest": digest_of(images["exempt"]), "reason": "vendor image", "until": "2099-01-01T00:00:00Z"},
+        "exceptions": [{"digest": digest_of(images["exempt"]), "reason": "vendor image",
+                        "until": "2099-01-01T00:00:00Z"},
                        {"vulnerability": "CVE-2030-1", "packages": ["excepted", "good"], "reason": "unused",
                         "until": "2099-01-01T00:00:00Z"}]})
     wait_for("the keeper has not applied the policy", lambda: "pending" not in org.owner.get(f"{org.path}/policy")

@@ -1,6 +1,6 @@
 // The sign-in policy's page, invitations, and the sign-in page while passwords are off.
 import assert from "node:assert/strict";
-import {given, go, open, PASSWORD, settled, tests, words} from "./client.mjs";
+import {given, go, open, PASSWORD, settled, submitDialog, tests, words} from "./client.mjs";
 
 const {admin, org, provider} = given;
 const providerButton = `text=Sign in with ${new URL(provider).host}`;
@@ -24,8 +24,10 @@ async function invite(page) {
 	await page.fill("#teams", "支付 一组、crew");
 	await page.click("dialog [type=submit]");
 	await page.waitForSelector("dialog >> text=/join#");
+	const [link] = /\/join#\w+/.exec(await words(page, "dialog"));
+	await submitDialog(page);
 	assert.match(await words(page), /crew, 支付 一组/);
-	return /\/join#\w+/.exec(await words(page, "dialog"))[0];
+	return link;
 }
 
 await tests({
