@@ -138,7 +138,8 @@ static int restrict_writes(const struct confinement *c)
 
 	add_links(a, c->directory, directories);
 	for (size_t i = 0; i < countof(directories); i++)
-		writable[i] = directories[i] != NULL && can_create_file(a, directories[i]);
+		writable[i] = directories[i] != NULL && *directories[i] != '\0' &&
+			      can_create_file(a, directories[i]);
 	rc = sandbox_restrict_writes(directories, countof(directories));
 	for (size_t i = 0; rc == 0 && i < countof(directories); i++)
 		if (writable[i] && !can_create_file(a, directories[i]) && errno == EACCES)
