@@ -93,6 +93,7 @@ class Project:
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(self.processes[service].pid, signal.SIGINT)
             self.processes.pop(service).wait(600)
+            run("flock", self.root / "volumes" / service, "true")  # a container's other processes end with it
 
 
 @pytest.fixture(name="project")
