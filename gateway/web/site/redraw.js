@@ -114,12 +114,16 @@ async function redrawWhenIdle() {
 	for (const control of submitted) edited.delete(control);
 	leaving = false;
 	currentMain().setAttribute("aria-busy", "true");
+	const whenIdle = async () => {
+		while (change === changes && isInUse()) await pause(BLOCKED_MS);
+	};
 	await pause(0);
-	while (change === changes && isInUse()) await pause(BLOCKED_MS);
+	await whenIdle();
 	if (leaving) await pause(LEAVING_MS);
 	if (change !== changes) return;
 	reloadSession();
 	const {fresh, text} = await drawOffScreen();
+	await whenIdle(); // a dialog that was opened meanwhile may edit a draft of the old page
 	if (change !== changes) return;
 	// A later step of the action may have failed.
 	const error = errorsShown().find(one => one && !errors.includes(one));

@@ -202,6 +202,7 @@ await tests({
 					await page.fill("#name", "Ours");
 					await page.click(SAVE);
 					await page.waitForSelector(".live:text-is('Saved')");
+					await settled(page);
 					const stored = await asOwner(page, "GET", resource, undefined, bearer);
 					assert.deepEqual([stored.name, stored[key], await page.inputValue(`#${key}`)], ["Ours", value, value]);
 				}

@@ -66,7 +66,7 @@ await tests({
 	"versions are sorted, selected as a range and copied by tag": () =>
 		signedIn(async page => {
 			await go(page, `${VERSIONS}?sort=version`);
-			assert.match(await words(page, "tbody"), /2\.0\.0-rc\.1[^]*1\.10\.0[^]*1\.9\.0\s+1 critical[^]*1\.2\.0/);
+			assert.match(await words(page, "tbody"), /2\.0\.0-rc\.1[^]*1\.10\.0[^]*1\.9\.0\s+Refused\s+1 critical[^]*1\.2\.0/);
 			assert.match(await page.getAttribute("td.act button", "aria-label"), /2\.0\.0-rc\.1/);
 			await page.click("tbody input >> nth=3");
 			await page.click("tbody input >> nth=1", {modifiers: ["Shift"]});

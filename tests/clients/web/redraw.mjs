@@ -44,6 +44,24 @@ await tests({
 			assert.equal(await page.inputValue(".secret"), secret, "a failed redraw lost the secret");
 		}),
 
+	"a dialog that opens during a redraw still edits its form": () =>
+		signedIn(async page => {
+			const {promise: opened, resolve} = Promise.withResolvers();
+			await go(page, `${PACKAGES}/app/storage`);
+			await page.route("**/api/v3/session", route => opened.then(() => route.continue()), {times: 1});
+			await page.fill("#protect", "stable");
+			await Promise.all([page.waitForRequest("**/api/v3/session"), page.press("#protect", "Enter")]);
+			await page.click("text=Add rule");
+			await page.fill("#name", "old");
+			await page.fill("#tags", "pr-*");
+			await page.fill("#pushed", "30d");
+			resolve();
+			await page.waitForResponse(/app\/storage\?/);
+			await page.click("dialog [type=submit]");
+			await page.waitForSelector("dialog", {state: "detached"});
+			assert.match(await words(page), /old[^]*Unsaved changes/);
+		}),
+
 	"text typed into another form stays": () =>
 		signedIn(async page => {
 			await go(page, `${PACKAGES}/app/settings`);
