@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "deploy/client/apply/schema.h"
-#include "deploy/client/output.h"
 #include "proto/base/spelling.h"
 #include "proto/settings/rows.h"
 #include "proto/settings/value.h"
@@ -86,14 +85,6 @@ static json_t *refuse(const struct node *n, const char *name, const char *why)
 }
 
 /* Checks `minimum` and `maximum`, or the pair of limits on a length or count. */
-static const char *limit_text(const json_t *schema, const json_t *limit)
-{
-	const char *unit = string_at(schema, "x-unit");
-
-	return equal(unit, "1s") ? as_duration(limit)
-				 : format("%s%s", as_text(limit), unit != NULL ? "d" : "");
-}
-
 static json_t *bounded(const json_t *schema, const struct node *n, const char *name,
 		       json_t *value)
 {
@@ -114,9 +105,9 @@ static json_t *bounded(const json_t *schema, const struct node *n, const char *n
 		if (limit != NULL && (is_max ? size > json_integer_value(limit)
 					     : size < json_integer_value(limit)))
 			return refuse(n, name,
-				      format("must %s at %s %s%s", *unit ? "have" : "be",
+				      format("must %s at %s %lld%s", *unit ? "have" : "be",
 					     is_max ? "most" : "least",
-					     limit_text(schema, limit), unit));
+					     (long long)json_integer_value(limit), unit));
 	}
 	return value;
 }
