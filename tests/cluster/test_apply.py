@@ -410,7 +410,7 @@ def test_files_as_people_save_them(client, tmp_path):
             (org + "package_roles: [{role: read}]", "robot"),
             (org + "package_roles: [{robot: ci, role: read}]", "as ORG+ci"),
             ("organizations: {site-admin: {owners: [site-admin]}}", "already_exists"),
-            (org + "max_sign_in_age: 30s", "max_sign_in_age must be at least 1m"),
+            (org + "max_sign_in_age: 30s", "max_sign_in_age must be at least 60"),
             (org + "robots: {r: {tokens: {a: {scopes: [read:package], file: t}}}}", "must be one of: read:packages"),
             (org + "robots: {r: {tokens: {a: &t {scopes: [read:packages], file: t}, b: *t}}}", "already the file of"),
             (org + "robots: {r: {tokens: {a: {scopes: [read:packages], file: map/..data/a.yaml}}}}", "only a token"),

@@ -10,7 +10,9 @@ const signedIn = run => open(run, {login});
 await tests({
 	"Back shows a change, also if the browser kept the page in memory": () =>
 		signedIn(async page => {
-			await go(page, `${PACKAGES}/package/app`);
+			// Chromium caches nothing from a server whose certificate it does not trust, so this checks the header.
+			const [response] = await Promise.all([page.waitForResponse(/container\/app\?/), go(page, `${PACKAGES}/package/app`)]);
+			assert.equal(response.headers()["cache-control"], "no-store");
 			await Promise.all([redrawn(page), page.click("tbody a:text-is('1.0.0')")]);
 			await page.click("text=Add tag");
 			await page.fill("#tag", "stable");
