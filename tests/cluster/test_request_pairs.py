@@ -56,7 +56,7 @@ KNOWN_DIFFERENCES = [
      "A bulk deletion refuses a version that has changed since it was selected, and reports that."),
     (r"(push-move-tag|tag-delete)\+versions-delete", "204|audit|manifest|tag_loss",
      "A bulk deletion selects a version before it loses its tag."),
-    (r"team-delete\+team-move", "200|audit", "The deletion has found the team before it was renamed."),
+    (r"team-delete\+team-move", "200|audit|name_history", "The deletion has found the team before it was renamed."),
     ("hook-create", "hook_log_size", "The size of the first ping depends on names and roles after the commit."),
 ]
 

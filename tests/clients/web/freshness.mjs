@@ -12,7 +12,8 @@ function snapshot(page, omitted = []) {
 			lines = [];
 		while (walker.nextNode()) {
 			const {data, parentElement: parent} = walker.currentNode;
-			if (data.trim() && !parent.closest(selector) && parent.selected !== false && parent.checkVisibility() === !parent.matches("option"))
+			const isChosen = parent.form ? parent.defaultSelected : parent.selected; // a form may hold a draft
+			if (data.trim() && !parent.closest(selector) && isChosen !== false && parent.checkVisibility() === !parent.matches("option"))
 				lines.push(data.trim());
 		}
 		const open = [...main.querySelectorAll("details")].map(one => one.open);
