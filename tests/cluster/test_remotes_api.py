@@ -119,7 +119,7 @@ INVALID = [
     ({"tags": ["v*"]}, "tags", "only to pull and push"),
     ({"mode": "push", "max_age": 5}, "max_age", "only to a cache"),
     ({"max_age": -1}, "max_age", "0s to"),
-    ({"keep_days": 0}, "keep_days", "1 to"),
+    ({"keep_days": 0}, "keep_days", "1d to"),
     ({"max_size": 0}, "max_size", "at least 1"),
     ({"prefetch": ["linux/amd64", "arm64"]}, "prefetch", "prefetch[1] must be one lowercase platform"),
     ({"prefetch": ["linux/arm/v7/x"]}, "prefetch", "such as linux/amd64"),
