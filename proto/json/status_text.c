@@ -247,15 +247,15 @@ static const char *mode_line(struct arena *a, const json_t *status)
 	json_t *finding;
 	size_t i;
 
-	json_array_foreach(json_object_get(status, "findings"), i, finding)
-		if (field_is(finding, "code", "writes_disabled"))
-			return strstr(report_string(
-					      a,
-					      json_array_get(
-						      json_object_get(finding, "details"), 0)),
-				      "maintenance") != NULL
-				       ? "The registry is in maintenance mode, so pulls and pushes are rejected."
-				       : "The registry is in read-only mode, so pushes are rejected.";
+	json_array_foreach(json_object_get(status, "findings"), i, finding) {
+		json_t *detail = json_array_get(json_object_get(finding, "details"), 0);
+
+		if (!field_is(finding, "code", "writes_disabled"))
+			continue;
+		if (strstr(report_string(a, detail), "maintenance") == NULL)
+			return "The registry is in read-only mode, so pushes are rejected.";
+		return "The registry is in maintenance mode, so pulls and pushes are rejected.";
+	}
 	return NULL;
 }
 
