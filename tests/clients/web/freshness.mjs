@@ -8,6 +8,8 @@ const TRANSIENT = ".wrong, .selection, [aria-live], [data-kept], #matches, #secr
 /** The page's text and its choices, its open sections, and the ids of the parts that it has kept from an earlier drawing. */
 function snapshot(page, omitted = []) {
 	return page.locator("main").evaluate((main, selector) => {
+		for (const badge of main.querySelectorAll("form[id] .badge.warning:not([hidden])"))
+			badge.closest("form").toggleAttribute("data-kept", true); // it has unsaved changes
 		const walker = document.createTreeWalker(main, NodeFilter.SHOW_TEXT),
 			lines = [];
 		while (walker.nextNode()) {

@@ -35,7 +35,7 @@ async function savePolicy(page) {
 	await page.click("main [type=submit]");
 	await page.waitForSelector("dialog, main:not(:has([aria-busy]))");
 	if (await page.isVisible("dialog")) await closeDialog(page);
-	await page.waitForSelector("main [aria-busy]", {state: "detached"});
+	await settled(page);
 }
 
 const withoutScanner = {
