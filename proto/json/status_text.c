@@ -241,7 +241,7 @@ static bool host_is_listed(struct arena *a, const json_t *status)
 	       *report_text(a, status, "site") == '\0';
 }
 
-/* Somebody chose the mode, so it is no problem until it is prolonged. NULL in normal mode. */
+/* Returns a sentence that names read-only or maintenance mode, or NULL in normal mode. */
 static const char *mode_line(struct arena *a, const json_t *status)
 {
 	json_t *finding;

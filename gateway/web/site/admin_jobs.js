@@ -47,7 +47,7 @@ function describe({state, created_at, progress, error, result}) {
 async function operationCard(kind, actions) {
 	const path = `manage/v1/${kind}`;
 	const buttons = actions.map(([label, body]) => {
-		const start = () => admin(path, {method: "POST", body}).then(() => void redraw());
+		const start = () => admin(path, {method: "POST", body}).then(redraw); // api() does not redraw after a dry run
 		const button = el("button", {type: "button"}, label);
 		button.addEventListener("click", () => whileBusy(button, start));
 		return button;
